@@ -98,15 +98,14 @@ static void print_error(const json_t *event, const json_t *error)
 }
 
 /* A snooze has no message. But if the application retries by snoozing, as Rails' retry_on does, the
- * last line of the log has the error. */
+ * log ends with the error. Indented lines are skipped, since they are the error's stack frames. */
 static void print_last_log_line(const json_t *attempt)
 {
-    const char *log = json_text(attempt, "log");
-    size_t end = strlen(log);
-    while (end && log[end - 1] == '\n')
-        end--;
-    const char *newline = memrchr(log, '\n', end), *start = newline ? newline + 1 : log;
-    char *line = end ? strndup(start, (size_t)(log + end - start)) : NULL;
+    const char *log = json_text(attempt, "log"), *start = NULL;
+    for (const char *at = log; *at; at++)
+        if ((at == log || at[-1] == '\n') && !strchr(" \t\n", *at))
+            start = at;
+    char *line = start ? strndup(start, strcspn(start, "\n")) : NULL;
     if (line)
         print_truncated_reason(line);
     free(line);

@@ -87,6 +87,8 @@ class Libraries(Case):
         said = self.await_report(job)
         self.assertNotIn("ok", said)
         self.assertIn(logs, said["log"])
+        if reason != "timeout":
+            self.assertNotIn("failed with", said["log"])
         if reason == "timeout":
             self.wait_handled("error", job)
         events = self.list_events(job)
@@ -116,6 +118,23 @@ class Libraries(Case):
             self.check_hang(PYTHON, reason=reason)
         self.check_hang(PYTHON, how="spins", reason="drain")
         self.check_hang(PYTHON, how="blocks", slots=1)
+
+    def assert_summary_names_the_bank(self, job):
+        self.assertRegex(self.await_report(job)["log"],
+                         r"\nfailed with .*Stopped.*\n(  at .*\n)?  at .*ask_the_bank\n(.*\n)?\Z")
+
+    @unittest.skipUnless(shutil.which("ruby"), "ruby is not installed")
+    def test_a_ruby_handler_that_returns_late_shows_where_it_was(self):
+        with self.process(RUBY):
+            self.stop("timeout", job := self.start_job(how="finishes"))
+            self.assert_summary_names_the_bank(job)
+
+    def test_a_python_handler_that_returns_late_shows_where_it_was(self):
+        with self.process(PYTHON):
+            self.stop("timeout", job := self.start_job())
+            self.assert_still_runs(job)
+            self.cluster.open_gate(job)
+            self.assert_summary_names_the_bank(job)
 
     def test_a_thread_that_never_wakes_is_reported(self):
         with self.process(PYTHON):

@@ -124,12 +124,20 @@ class EndOfRun(BaseException):
     """A step has ended the run, to wait or because it has failed. Catching this changes nothing."""
 
 
+def group_members(error: BaseException) -> tuple[BaseException, ...]:
+    """Returns the errors in an exception group, and nothing for any other error."""
+    try:
+        members = getattr(error, "exceptions", None)  # Python 3.10 has groups only from a package
+    except Exception:  # from the error's own __getattr__()
+        return ()
+    return members if isinstance(members, tuple) else ()
+
+
 def unwrap_control_error(error: BaseException) -> BaseException:
     """Returns the Park, Hold, Snooze or Discard in an exception group, in this order of precedence.
 
     Without one, it returns the error itself.
     """
-    members = getattr(error, "exceptions", None)  # Python 3.10 has groups only from a package
-    inner = [*map(unwrap_control_error, members)] if isinstance(members, tuple) else []
+    inner = [*map(unwrap_control_error, group_members(error))]
     return next((one for cls in (Park, Hold, Snooze, Discard) for one in inner
                  if isinstance(one, cls)), error)

@@ -82,7 +82,7 @@ def test_outcomes_hold_in_task_groups(errors, state, outcome):
             group.create_task(inner())
     job = run_job_once(outer)
     assert (job.state, job.attempts[0].outcome) == (state, outcome)
-    assert job.attempts[0].log.count("KeyError: 'beside'") == isinstance(errors[0], KeyError)
+    assert job.attempts[0].log.count("| KeyError: 'beside'") == isinstance(errors[0], KeyError)
 
 
 @pytest.mark.parametrize("error", [
@@ -93,7 +93,7 @@ def test_outcomes_can_come_from_a_process_pool(error):
 
 def test_the_traceback_begins_in_the_job():
     log = run_job_once(lambda: 1 / 0).attempts[0].log
-    assert "test_runs.py" in log.splitlines()[1] and log.endswith("division by zero\n")
+    assert "test_runs.py" in log.splitlines()[1] and "division by zero\nfailed with" in log
 
 
 @pytest.mark.parametrize("then, state", [

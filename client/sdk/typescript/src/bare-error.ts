@@ -18,14 +18,15 @@ export function isError(value: unknown): value is Error {
 }
 
 /** Returns a message for any thrown value. An object without its own text shows only its keys. */
-function messageOf(thrown: unknown): string {
+export function messageOf(thrown: unknown): string {
   const object = Object(thrown);
   if (typeof object.message === "string") return object.message;
   const text = object === thrown && !object.toString ? "[object" : String(thrown);
   return text.startsWith("[object") ? `an object with the keys [${Object.keys(object)}]` : text;
 }
 
-function stackFramesOf(stack: unknown, message: string): string {
+/** Returns the lines of a stack that follow the message, without muster's own frames. */
+export function stackFramesOf(stack: unknown, message: string): string {
   const text = typeof stack === "string" ? stack.replace(message, "") : "";
   return /\n +at .*/s.exec(text)?.[0].replace(OWN_FRAMES, "") ?? "";
 }

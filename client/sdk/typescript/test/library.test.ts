@@ -4,5 +4,6 @@ import "./library/submit.js";
 import "./library/spool.js";
 import "./library/fake.js";
 import "./library/steps.js";
+import "./library/summary.js";
 import "./library/worker.js";
 import "./library/applications.js";

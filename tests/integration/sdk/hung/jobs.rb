@@ -10,6 +10,7 @@ def ask_the_bank(how, run)
   note("start", run)
   case how
   when "logs" then loop { run.progress(text: "x" * 50_000) }
+  when "finishes" then sleep 0.01 until run.stop_reason
   else IO.pipe.then { |reader, _writer| reader.read }
   end
 end

@@ -1,16 +1,10 @@
 """Turns a handler's result or exception into the answer that muster-worker gets."""
-import contextlib
-import os
-import traceback
-
 from .._errors import Discard, Hold, InvalidError, Park, Release, Snooze, unwrap_control_error
 from .._options import to_milliseconds
 from .channel import Line
+from .failure_log import format_summary, format_traceback
 from .limits import REASON_MAX, check_fits_channel, error_code_and_message, error_message
 from .state import RunState
-
-_LIBRARY_FOLDER = os.path.dirname(os.path.dirname(__file__))
-_OWN_FILES = _LIBRARY_FOLDER + os.sep, contextlib.__file__  # left out of tracebacks
 
 
 def answer_for_result(state: RunState) -> Line:
@@ -30,10 +24,12 @@ def note_result_not_stored(state: RunState, error: BaseException) -> str:
 
 def answer_for_error(state: RunState, raised: BaseException) -> Line:
     if state.is_interrupted:  # the hang is logged, and the worker decides the outcome
+        if state.hang_summary and state.last_logged != state.hang_summary:
+            state.log(state.hang_summary)  # again, so that it follows the lines of the cleanup
         return {"release": True}
     error = unwrap_control_error(raised)
     if error is not raised:  # the exception group may also hold real errors
-        log_traceback(state, raised)
+        state.log(format_traceback(raised))
     if isinstance(error, Discard):
         return {"discard": True}
     if isinstance(error, Snooze):
@@ -44,8 +40,10 @@ def answer_for_error(state: RunState, raised: BaseException) -> Line:
     if state.stop_reason == "drain" and not isinstance(error, Park):
         return {"release": True}
     if error is raised:
-        log_traceback(state, error)
-    state.failure = raised if state.is_failure(error) else None
+        state.log(format_traceback(error))
+    if state.is_failure(error):
+        state.failure = raised
+        state.log(format_summary(raised))
     return {"park" if state.is_parked_by(error) else "error": error_code_and_message(error)}
 
 
@@ -58,10 +56,3 @@ def _answer_for_snooze(snooze: Snooze) -> Line:
     if not isinstance(snooze, Hold):
         return {"snooze": delay}
     return {"hold": delay} if snooze.scope == "group" else {"hold": delay, "scope": snooze.scope}
-
-
-def log_traceback(state: RunState, error: BaseException) -> None:
-    trace = traceback.TracebackException.from_exception(error)
-    while trace.stack and trace.stack[0].filename.startswith(_OWN_FILES):
-        del trace.stack[0]
-    state.log("".join(trace.format()).rstrip())

@@ -59,16 +59,20 @@ def _is_in_application(frames: list[FrameType]) -> bool:
     return innermost != _LIBRARY and any(frame.f_code in _HANDLER_CALLS for frame in frames)
 
 
-def describe_hang(run: RunState, reason: str) -> Stopped:
-    """Returns an error whose traceback is the job's present stack."""
+def current_stack(run: RunState) -> TracebackType | None:
+    """Returns where the job is at this moment. Another thread may call it."""
     trace = None
     in_executor = next(map(_list_thread_frames, [*run.executor_threads.values()]), None)
     for frame in in_executor or _list_awaiting_frames(run) or _list_thread_frames(run.thread):
         trace = TracebackType(trace, frame, frame.f_lasti, frame.f_lineno or 0)
         if frame.f_code in _HANDLER_CALLS:
             break
+    return trace
+
+
+def describe_hang(run: RunState, reason: str) -> Stopped:
     error = Stopped(f"the job did not stop in time and was interrupted: {reason}")
-    return error.with_traceback(trace)
+    return error.with_traceback(current_stack(run))
 
 
 def raise_in_handler(run: RunState, reason: str, executor_calls: set[object]) -> None:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import Context
 from threading import Event
+from types import TracebackType
 from typing import Any, NoReturn
 
 from .._concurrency import get_thread
@@ -26,6 +27,7 @@ class RunState:
     journal: Journal | None = None  # until the handler uses steps
     outer_transactions: Sequence[object] = ()  # those that a test had opened before the run
     context: Context | None = None  # captured inside the hooks, and used to log a failure
+    last_logged = ""
 
     # Where the handler runs:
     thread: Any = None
@@ -37,6 +39,8 @@ class RunState:
     has_seen_stop = False
     is_interrupted = False
     is_unwinding = False  # the handler has got its exception; another would end its cleanup
+    stack_at_timeout: TracebackType | None = None
+    hang_summary = ""  # logged when a timeout has led to an interrupt
 
     # How the handler has ended:
     result: Any = None
@@ -58,6 +62,7 @@ class RunState:
         self._pid = os.getpid()
 
     def log(self, text: str) -> None:
+        self.last_logged = text
         self.send_report(log=f"{text}\n"[-TEXT_MAX:])
 
     def send_report(self, **report: object) -> None:
@@ -73,10 +78,10 @@ class RunState:
         if self.stopping:
             self.raise_stopped()
 
-    def raise_stopped(self) -> NoReturn:
+    def raise_stopped(self, stack: TracebackType | None = None) -> NoReturn:
         if self.is_in_handler():
             self.is_unwinding = True
-        raise Stopped(self.stop_reason)
+        raise Stopped(self.stop_reason).with_traceback(stack)
 
     def sleep(self, seconds: float) -> None:
         woken = Event()

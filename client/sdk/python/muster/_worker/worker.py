@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import faulthandler
 import inspect
 import logging
 import os
@@ -21,15 +22,16 @@ from .._errors import InvalidError, MusterError
 from .._job import Handler, Job, handler_of, index_by_kind, registered_jobs
 from .._options import check_name
 from .._steps.calls import collector
-from .answers import log_traceback
 from .channel import Channel, Line
-from .interrupt import describe_hang, raise_in_handler, run_in_tracked_thread
+from .failure_log import format_summary, format_traceback
+from .interrupt import current_stack, describe_hang, raise_in_handler, run_in_tracked_thread
 from .perform import aperform, perform
 from .run import Run, state_of
 from .sentry import copy_context_with_span, new_job_context
 from .shutdown import install_sigterm_handler
 
 SLOTS = 10
+_STDERR_FD = 2  # the application may have replaced sys.stderr with an object that is not a file
 
 
 class _JobLogHandler(logging.Handler):
@@ -126,7 +128,7 @@ class _Worker:
             if (run := self._runs.get(line["token"])) and line.get("interrupt"):
                 self._prepare_interrupt(run, line["stop"])
             elif run:
-                state_of(run).request_stop(line["stop"])
+                _request_stop(run, line["stop"])
         elif "kind" in line:
             handler = self._handlers.get(line["kind"])
             run = self._runs[line["token"]] = Run(line, handler, self._channel.send_report)
@@ -189,10 +191,13 @@ class _Worker:
         state.is_unwinding = False
         error = describe_hang(state, reason)
         context = (state.context or self._new_context()).run(copy_context_with_span)
-        log_traceback(state, error)
+        state.log(format_traceback(error))
         executor_calls = set(state.executor_threads)
         self._interrupts.append(partial(raise_in_handler, state, reason, executor_calls))
         if reason == "timeout":
+            summary = format_summary(error)
+            state.log(summary)
+            state.hang_summary = summary
             self._interrupts.append(lambda: context.run(_log_failure, run, error))
 
     async def _aperform(self, run: Run) -> None:
@@ -212,6 +217,13 @@ class _Worker:
     def _finish_run(self, answer: Line) -> None:
         del self._runs[answer["token"]]
         self._channel.buffer_answer(answer)
+
+
+def _request_stop(run: Run, reason: str) -> None:
+    state = state_of(run)
+    if reason == "timeout":  # if the handler returns late, no exception tells what took so long
+        state.stack_at_timeout = current_stack(state)
+    state.request_stop(reason)
 
 
 def _log_failure_and_get_answer(run: Run, outside_of_hooks: contextvars.Context) -> Line:
@@ -277,6 +289,8 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
              "queues": sorted({check_name(name, "the queue name") for name in (*queues, *own)})}
     channel = Channel()
     config.is_worker = True
+    if not faulthandler.is_enabled():
+        faulthandler.enable(_STDERR_FD)
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up
     log_handler = _JobLogHandler()
     log_handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))

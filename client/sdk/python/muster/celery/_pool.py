@@ -47,6 +47,7 @@ class PoolHooks:
             return
 
         job.request = request
+        job.run.task_module = request.task.__module__
         job.run.gate_fd = self._gate.fd if self._gate else None
         canvas = request.message.payload[2]  # after the args and kwargs
         job.run.successor_ids = tuple(task_ids(canvas))

@@ -2,25 +2,30 @@
 import io
 import logging
 import os
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import cache
 from typing import Any, NamedTuple
 
 from billiard.einfo import ExceptionInfo
-from celery.exceptions import Retry, WorkerShutdown, WorkerTerminate
+from celery import current_task, signals
+from celery.exceptions import Ignore, Reject, Retry, WorkerShutdown, WorkerTerminate
 from celery.utils.serialization import get_pickleable_exception
 
 from .._values import to_json
+from .._worker.failure_log import format_summary, format_traceback
 from ._envelope import Envelope, Message
 from ._start_gate import pass_gate
 
 REPORT_MAX = 1 << 16  # bytes of a datagram
 _LOG_PART_MAX = 60_000  # bytes
 _CHECKPOINT_MAX = 60_000  # bytes of JSON; muster allows 64 KiB
+_WRAPPER_CLASS = "ExceptionWithTraceback"  # since billiard 4
 
 
 def identify(message: Message) -> tuple[object, ...]:
@@ -38,6 +43,24 @@ def task_ids(canvas: object) -> Iterator[object]:
     if isinstance(canvas, (list, tuple)):
         for part in canvas:
             yield from task_ids(part)
+
+
+def _unwrap(raised: BaseException | None) -> BaseException | None:
+    """Returns the error behind one of Celery's control exceptions, or None if there is none."""
+    if isinstance(raised, Ignore):
+        return None
+    if isinstance(raised, Retry):
+        return _reason_for_retry(raised)
+    if isinstance(raised, Reject) and isinstance(raised.reason, BaseException):
+        return raised.reason
+    return raised
+
+
+def _reason_for_retry(retry: Retry) -> BaseException | None:
+    """Prefers the error that the task was handling, since `retry.exc` may be only a copy."""
+    error: BaseException | None = retry.exc if retry.__context__ is None else retry.__context__
+    was_never_raised = error is not None and not getattr(error, "__traceback__", None)
+    return retry if was_never_raised else error
 
 
 class NextAttempt(NamedTuple):
@@ -59,7 +82,9 @@ class Run:
     gate_fd: int | None = None  # of the StartGate, with prefork
     chord_id: str | None = None  # the ID of its group, if that is the header of a chord
     successor_ids: tuple[object, ...] = ()  # of the tasks in its chain, callbacks and chord
+    task_module: str = ""
     unsent_log: bytes = b""
+    failure_text: str = ""  # the traceback and summary, held back so that they end the log
     retry: NextAttempt | None = field(default=None, repr=False)
 
     @property
@@ -99,6 +124,12 @@ class Run:
         if self._report("log", self.unsent_log):
             self.unsent_log = b""
 
+    def note_failure(self, raised: BaseException | None) -> None:
+        """Only the first failure counts. Later ones come from the code that handles it."""
+        error = _unwrap(raised)
+        if error is not None and not self.failure_text:
+            self.failure_text = f"{format_traceback(error)}\n{format_summary(error)}\n"
+
     def _report(self, topic: str, data: bytes) -> bool:
         """Tells the main process at once if it has room, since the task may yet be killed."""
         # eventlet's os.write() would wait, and fails if two tasks call it at the same time.
@@ -113,6 +144,12 @@ current_run: ContextVar[Run | None] = ContextVar("muster.celery.current_run", de
 
 
 class _JobLogHandler(logging.Handler):
+    def format(self, record: logging.LogRecord) -> str:
+        """Omits Celery's copy of the task's traceback, since trace() logs its own."""
+        if record.exc_info and record.name == "celery.app.trace" and _is_in_own_task():
+            return record.getMessage()
+        return super().format(record)
+
     def emit(self, record: logging.LogRecord) -> None:
         run = current_run.get()
         if run:
@@ -123,11 +160,42 @@ class _JobLogHandler(logging.Handler):
 _job_log = _JobLogHandler()
 
 
-def _capture_logs() -> None:
-    logging.root.addHandler(_job_log)
-    task_logger = logging.getLogger("celery.task")
-    if not task_logger.propagate:
-        task_logger.addHandler(_job_log)
+def _is_in_own_task() -> bool:
+    """False in a task that the job's own task has called with apply()."""
+    return bool(current_task) and not current_task.request.is_eager
+
+
+@cache
+def _loggers_of(task_module: str) -> list[logging.Logger]:
+    return [logging.root, logging.getLogger("celery.task"), logging.getLogger(task_module)]
+
+
+def _capture_logs(task_module: str) -> None:
+    """Listens only at the last logger that a record reaches, so that it is stored once."""
+    for logger in _loggers_of(task_module):
+        while logger.propagate and logger.parent:
+            logger = logger.parent
+        if _job_log not in logger.handlers:  # addHandler() would take a lock for each task
+            logger.addHandler(_job_log)
+
+
+def _on_task_error(**_: Any) -> None:
+    """Reads the original exception. Celery may pass on a copy, which has lost its causes."""
+    run = current_run.get()
+    if run and _is_in_own_task():
+        run.note_failure(sys.exc_info()[1])
+
+
+def _restore_lost_exception(exception: BaseException, einfo: Any, **_: Any) -> None:
+    """With billiard 4, Celery 5.2 keeps only the wrapper of an exception that it cannot pickle."""
+    if current_run.get() and getattr(einfo.exception, "exc_cls_name", None) == _WRAPPER_CLASS:
+        copy = get_pickleable_exception(exception)
+        einfo.exception = ExceptionInfo((einfo.type, copy, exception.__traceback__)).exception
+
+
+signals.task_failure.connect(_restore_lost_exception)
+signals.task_failure.connect(_on_task_error)
+signals.task_retry.connect(_on_task_error)
 
 
 @dataclass
@@ -142,7 +210,7 @@ class Traced:
 
 
 def exception_of(info: Any) -> BaseException:
-    wrapped = type(info.exception).__name__ == "ExceptionWithTraceback"  # since billiard 4
+    wrapped = type(info.exception).__name__ == _WRAPPER_CLASS
     error: BaseException = info.exception.exc if wrapped else info.exception
     return error
 
@@ -152,19 +220,28 @@ def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced | Non
     if run.gate_fd is not None and not pass_gate(run.gate_fd, run.token):
         return None
 
-    _capture_logs()
+    _capture_logs(run.task_module)
     earlier = current_run.set(run)
     try:
         traced = Traced(run, tracer(*arguments))
         error = traced.error
+        if error is not None:
+            run.note_failure(error)  # Celery sends no signal for Reject
         if isinstance(error, Retry):
             error.exc = get_pickleable_exception(error.exc)  # Celery 5.2 does not do this itself
         return traced
-    except (Exception, WorkerShutdown, WorkerTerminate):
+    except (Exception, WorkerShutdown, WorkerTerminate) as raised:
+        run.note_failure(raised)
         # Only prefork reports these, and it would lose the retry, as when the backend is down.
         is_prefork_child = os.getpid() != run.worker_pid
         if is_prefork_child and not run.retry:
             raise
         return Traced(run, (1, ExceptionInfo(), 0))
+    except SystemExit as raised:
+        run.note_failure(raised)
+        raise
     finally:
         current_run.reset(earlier)
+        if run.failure_text:
+            run.log(run.failure_text)
+            run.failure_text = ""  # it need not travel back with the result

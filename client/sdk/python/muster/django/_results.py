@@ -21,6 +21,7 @@ from .._config import config
 from .._errors import MusterError
 from .._info import JobInfo
 from .._transport.http import Call
+from .._worker.failure_log import without_summary
 from .._worker.limits import VALUE_MAX
 
 EARLY_ID = re.compile(r"([0-9a-f]{8})-[0-9a-f]{24}(?= priority=|\Z)")
@@ -102,10 +103,11 @@ def set_fields(result: TaskResult, **fields: object) -> None:
 
 
 def _task_error(code: str | None, text: str) -> TaskError:
-    """Builds a TaskError. `code` is the name of the class, and the traceback has its module."""
-    named = re.findall(rf"^[ |]*([\w.]+\.)?{re.escape(code or '?')}(?::|$)", text, re.M)
+    """Builds a TaskError. `code` is the name of the class, and the log has its module."""
+    name = re.escape(code or "?")
+    named = re.findall(rf"^(?:[ |]*|failed with )([\w.]+\.)?{name}(?::|$)", text, re.M)
     path = f"{named[-1] or 'builtins.'}{code}" if named else "muster.JobFailedError"
-    return TaskError(exception_class_path=path, traceback=text)
+    return TaskError(exception_class_path=path, traceback=without_summary(text))
 
 
 def result_from_job(task: Task, id: str, job: JobInfo) -> TaskResult:

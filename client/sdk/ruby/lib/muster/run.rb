@@ -1,16 +1,17 @@
 # frozen_string_literal: true
 
+require_relative "run/failure_log"
 require_relative "run/interrupts"
 
 module Muster
   # One attempt of a job, as its handler sees it.
   class Run
+    include FailureLog
     include Interrupts
 
     MAX_TEXT = 65_536 # muster keeps no more of a log
     MAX_REASON = 240 # characters; this fits the smallest max-payload
     MAX_VALUE = 15 << 20 # bytes; the worker would end the process for a much longer line
-    LIBRARY_FRAME = %r{\A\tfrom (#{Regexp.escape(__dir__)}|.*/sidekiq-[\d.]+/lib/)}
 
     # Why the worker has asked the job to stop: "timeout", "cancel", "abandon", "drain", or nil.
     attr_reader :stop_reason
@@ -63,7 +64,12 @@ module Muster
     def seen_stop? = @has_seen_stop
 
     def check_stop!
-      raise Stopped, "the job was stopped: #{stop_reason}" if stopped?
+      raise stopped_error if stopped?
+    end
+
+    # Returns a Stopped whose backtrace shows where the job was when it was asked to stop.
+    def stopped_error
+      Stopped.new("the job was stopped: #{stop_reason}").tap { _1.set_backtrace(@stack_at_stop) }
     end
 
     # As Kernel#sleep, but raises Stopped as soon as the job is to stop.
@@ -94,7 +100,7 @@ module Muster
 
     # Appends text to the job's log, or to standard error after the run and in a forked child.
     def write(text)
-      text = Values.to_utf8(text)
+      @last_written = text = Values.to_utf8(text)
       @report && !forked? ? send_report(log: text[-MAX_TEXT..] || text) : $stderr.write(text)
     end
 
@@ -126,6 +132,7 @@ module Muster
     # Asks the job to stop. It only sets a flag, since raising in another thread corrupts state.
     def stop(reason)
       @lock.synchronize do
+        @stack_at_stop ||= @threads.last&.backtrace
         @stop_reason = reason
         @wakeup&.broadcast
       end
@@ -190,6 +197,9 @@ module Muster
       why = truncate(message, MAX_REASON)
       log("the result was not stored: #{why}")
       { ok: "[not stored: #{why}]" }
+    ensure
+      # The worker fails an attempt that has timed out, even if its handler returns.
+      log_failure(stopped_error) if stop_reason == "timeout"
     end
 
     def answer_for_error(error)
@@ -197,15 +207,12 @@ module Muster
       return { release: true } if stop_reason == "drain" && !error.is_a?(Park)
 
       @error = failure(error)
-      log(format_backtrace(error)) unless error.equal?(@interruption)
+      log_backtrace(error) unless error.equal?(@interruption)
+      log_summary(@error) if @error
       { (error.is_a?(Park) ? :park : :error) => error_code_and_message(error) }
-    rescue StandardError => e # the error's own `message` has raised; other jobs must go on
-      { error: error_code_and_message(error, e.message) }
-    end
-
-    def format_backtrace(error)
-      lines = Values.to_utf8(error.full_message(highlight: false, order: :top)).lines
-      [lines.first, *lines.drop(1).grep_v(LIBRARY_FRAME)].join.chomp
+    rescue Exception => e # rubocop:disable Lint/RescueException
+      # The error's own `message` has raised; other jobs must go on.
+      { error: error_code_and_message(error, Exceptions.read_or(e.class) { e.message }) }
     end
 
     def truncate(text, size = MAX_TEXT) = Values.to_utf8(text)[0, size]

@@ -5,7 +5,13 @@ import { FOR_LINE } from "../json.js";
 import { formatNotStoredNote } from "../result.js";
 import { missingLock } from "./errors.js";
 import { lineToJson, metaOf, packResult, packSaved, type Saved, savedOf } from "./format.js";
-import { STACK_HEADING, STALLED, toDuration, withoutFinalFailure } from "./format.js";
+import {
+  STACK_HEADING,
+  STALLED,
+  SUMMARY_HEADING,
+  toDuration,
+  withoutFinalFailure,
+} from "./format.js";
 import type { OfflineQueue } from "./offline-queue.js";
 import { readJob } from "./remote-queue.js";
 import type { Delivery, Supply } from "./supply.js";
@@ -66,6 +72,8 @@ export class ActiveJob {
   lockedUntil = 0;
   /** When the job is to run again. Until its processor has ended, it can still be updated. */
   postponedTo: number | "front" | undefined;
+  /** The summary of the error that was passed to `moveToFailed()`. */
+  summary = "";
   #saved: Saved;
   #logRows = 0;
 
@@ -183,7 +191,8 @@ export class ActiveJob {
     const stacktrace = newestTraces(failure.stacktrace);
     const failedReason = truncate(`${failure.failedReason ?? ""}`, REASON_MAX);
     const stack = stacktrace.at(-1);
-    if (stack) this.log(STACK_HEADING + stack);
+    if (stack || this.summary) this.log(STACK_HEADING + (stack ?? "(none)"));
+    if (this.summary) this.log(SUMMARY_HEADING + this.summary);
 
     const error: Record<string, string> = { code: errorNameOf(stack), message: failedReason };
     if (type === "error") error.retry_after = toDuration(more.delay ?? 0);

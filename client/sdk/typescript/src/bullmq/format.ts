@@ -77,6 +77,8 @@ export interface Row extends Line {
 
 /** In an attempt's log, this separates the rows of `job.log()` from the error. */
 export const STACK_HEADING = "--- stack trace ---\n";
+/** This follows the stack trace. An earlier attempt keeps it even if the first heading is cut. */
+export const SUMMARY_HEADING = "--- summary ---\n";
 
 /** Applications compare `failedReason` with this text of BullMQ. */
 export const STALLED = "job stalled more than allowable limit";

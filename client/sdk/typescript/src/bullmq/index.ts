@@ -9,6 +9,7 @@ import { createBackend, type Owner } from "./backend.js";
 import type { EventReader } from "./events.js";
 import type { Row } from "./format.js";
 import type { RemoteQueue } from "./remote-queue.js";
+import { noteFailure } from "./running.js";
 
 if (typeof setDefaultBackendFactory !== "function")
   throw invalidError("muster-jobs/bullmq requires BullMQ 6; run `npm install bullmq@6` to upgrade");
@@ -83,7 +84,18 @@ function waitByMusterId(): void {
   };
 }
 
+/** BullMQ gives a backend only the message and the stack of an error, without its causes. */
+function summarizeFailures(): void {
+  const { moveToFailed } = Job.prototype;
+  Job.prototype.moveToFailed = function (error, ...rest) {
+    const queue: RemoteQueue | undefined = Object(this).backend?.remoteQueue;
+    if (queue) noteFailure(queue, this.id, error);
+    return moveToFailed.call(this, error, ...rest);
+  };
+}
+
 waitByMusterId();
+summarizeFailures();
 warnAtFirstUseOfRedis();
 noteOwner(Worker, (worker) => {
   loadInSandboxes(worker);

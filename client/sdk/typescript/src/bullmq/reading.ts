@@ -12,6 +12,7 @@ import {
   type Row,
   rowToJson,
   STACK_HEADING,
+  SUMMARY_HEADING,
   sliceRange,
   stateOf,
 } from "./format.js";
@@ -33,8 +34,16 @@ const REVERSED_TYPES = ["wait", "waiting", "active"];
 type WorkerRow = { name: string; host: string; queues: string[] };
 const readWorkers = shared(() => read<WorkerRow[]>("workers"));
 
+function withoutFailure(log: string): string {
+  const stackAt = log.indexOf(STACK_HEADING);
+  if (stackAt >= 0) return log.slice(0, stackAt);
+
+  const beginsInsideStack = log.includes(`${SUMMARY_HEADING}failed with `);
+  return beginsInsideStack ? "" : log;
+}
+
 function logRowsOf(row: Row): string[] {
-  const texts = row.attempts.map(({ log }) => log?.split(STACK_HEADING)[0] ?? "");
+  const texts = row.attempts.map(({ log }) => withoutFailure(log ?? ""));
   const lines = texts.join("").split("\n").slice(0, -1);
   const { keepLogs } = rowToJson(row).opts;
   return keepLogs ? lines.slice(-keepLogs) : lines;

@@ -1,5 +1,6 @@
 // What a Worker asks of its backend: to get jobs, and to end them.
 import type { IQueueBackend, JobsOptions, Worker } from "bullmq";
+import { formatSummary } from "../worker/summary.js";
 import { ActiveJob } from "./active-job.js";
 import { lockMismatch, missingLock, refuse, warnOnce } from "./errors.js";
 import { type KeepOption, REMOVED_MARK, type Saved, toKeep } from "./format.js";
@@ -17,6 +18,12 @@ const ANY_LOCK = "0";
 /** The jobs of all Workers of the process, so that any Queue or Job object can reach them. */
 const activeJobs = new Map<string, ActiveJob>();
 const keyOf = (queue: RemoteQueue, id: string | undefined) => `${queue.name} ${id}`;
+
+/** Prepares the summary for the job's log, if the job is running in this process. */
+export function noteFailure(queue: RemoteQueue, id: string | undefined, error: unknown): void {
+  const job = activeJobs.get(keyOf(queue, id));
+  if (job) job.summary = formatSummary(error);
+}
 
 /** The part of the backend that only a Worker has. */
 export class Runner {

@@ -6,6 +6,7 @@ import { format } from "node:util";
 import { copyWithBareErrors, toBareError } from "../bare-error.js";
 import type { Run } from "../handler.js";
 import type { JobRun } from "./run.js";
+import { formatSummary } from "./summary.js";
 
 export const currentRun = new AsyncLocalStorage<JobRun>();
 
@@ -71,7 +72,7 @@ export function catchUnhandledRejections(): void {
 /** After an uncaught exception nothing can be trusted, so the process still ends. */
 export function logUncaughtExceptions(): void {
   process.on("uncaughtExceptionMonitor", (error) => {
-    runningJob()?.log(toBareError(error));
+    runningJob()?.log("%O\n%s", toBareError(error), formatSummary(error));
     if (process.listenerCount("uncaughtException") === 0)
       process.once("uncaughtException", exitOnUncaughtException);
   });

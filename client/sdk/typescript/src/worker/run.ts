@@ -29,6 +29,7 @@ import type { Steps } from "../steps/api.js";
 import { collector } from "../steps/calls.js";
 import type { StepHost } from "../steps/host.js";
 import { StepRunner } from "../steps/runner.js";
+import { formatSummary } from "./summary.js";
 
 /** A job as the worker hands it out. */
 export interface JobLine {
@@ -407,8 +408,10 @@ export class JobRun implements Run, StepHost {
 
   #recordFailure(error: unknown, answer: Answer): Answer {
     this.log(toBareError(error));
-    if (isFailure(error, this.#stopped))
+    if (isFailure(error, this.#stopped)) {
+      this.log(formatSummary(error));
       this.#failure = isError(error) ? error : toBareError(error);
+    }
     return answer;
   }
 }

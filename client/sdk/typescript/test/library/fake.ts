@@ -95,9 +95,9 @@ test("a log has an error's class, message, stack and causes, and nothing attache
     [attach(new Park("no")), /^Park: no\n/],
     [attach(new DOMException("late", "TimeoutError")), /^TimeoutError: late\n/],
     [attach(runInNewContext("new RangeError('far')")), /^RangeError: far\n/],
-    [attach({ message: "no" }), /^Error: no\n$/],
+    [attach({ message: "no" }), /^Error: no\nfailed with Error: no\n$/],
     [attach(Object.create(null)), /the keys \[key]/],
-    ["only text", /^Error: only text\n$/],
+    ["only text", /^Error: only text\nfailed with Error: only text\n$/],
   ];
   for (const [error, expected] of cases) {
     using jobs = fakeJobs();

@@ -62,6 +62,7 @@ module Muster
         outer = Thread.current.thread_variable_get(:muster_attempt) # with an inline fake
         Thread.current.thread_variable_set(:muster_attempt, self)
         execute_or_park
+        run.log_failure(@handled_error) if @handled_error && @decision == "enqueue_retry"
         checkpoint_and_snooze if @state
         run.steps.make_last_try(@final_error) if @final_error
         raise Discard if @decision == "discard"
@@ -71,10 +72,10 @@ module Muster
 
       def record_decision(decision, error)
         @decision = decision
+        @handled_error = error
         @final_error = error if decision in "discard" | "retry_stopped"
         return unless error
 
-        # The message is put on one line, since `muster dev` shows the last line of the log.
         message = Values.to_utf8(error.message).split.join(" ")
         run.log("#{decision.tr("_", " ")}: #{error.class}: #{message}")
       end

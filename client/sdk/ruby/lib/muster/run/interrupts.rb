@@ -13,8 +13,9 @@ module Muster
           error = Stopped.new("the job did not stop in time and was interrupted: #{reason}")
           @threads.uniq.each do |thread|
             error.set_backtrace(thread.backtrace)
-            log(format_backtrace(error))
+            log_backtrace(error)
           end
+          log_summary(error) if reason == "timeout"
           @stop_reason = reason # only now, or the exception could hit a cleanup that this has begun
           @has_seen_stop = true
           @interruption = error
@@ -36,7 +37,7 @@ module Muster
       def raise_if_interrupted(error = $!) # rubocop:disable Style/SpecialGlobalVars
         return unless @interruption
 
-        log(format_backtrace(error)) if error.is_a?(StandardError)
+        log_backtrace(error) if error.is_a?(StandardError)
         raise @interruption, cause: nil
       end
     end

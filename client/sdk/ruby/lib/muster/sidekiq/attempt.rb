@@ -24,9 +24,7 @@ module Muster
         Plugins::Throttled.admit(@run, json)
 
         error = @processor.call(json)
-        unless @processor.acknowledged?
-          raise error || Stopped.new("the job was stopped: #{@run.stop_reason}")
-        end
+        raise error || @run.stopped_error unless @processor.acknowledged?
 
         apply_decision(@processor.decision, json, error)
         @processor.result if @run.batch

@@ -37,7 +37,7 @@ module Muster
 
       # muster keeps only the end of an earlier attempt's log, which a backtrace can fill.
       def log_after_backtrace(line)
-        @last_log_line = line
+        @line_after_backtrace = line
       end
 
       # Within the block, a stop raises Sidekiq::Shutdown, instead of only setting a flag.
@@ -68,9 +68,13 @@ module Muster
         Attempt.new(self).perform
       end
 
+      def log_backtrace(error)
+        super
+        log(@line_after_backtrace) if @line_after_backtrace
+      end
+
       def answer_for_error(error)
         answer = super
-        log(@last_log_line) if @last_log_line
         return answer unless answer.key?(:error) && @failure_answer
 
         @failure_answer.call(answer[:error])

@@ -27,7 +27,7 @@ module Muster
       end
 
       def give_up(row, error)
-        classes = with_causes(error).map(&:class).join(" from ")
+        classes = Exceptions.with_causes(error).map(&:class).join(" from ")
         message = "#{classes}: #{error_fields(error)[:message]}"
         row.merge!(write_row(row, error: { code: GIVEN_UP, message: }))
       end

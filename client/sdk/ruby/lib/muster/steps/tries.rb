@@ -9,8 +9,10 @@ module Muster
       # then runs again at once, so that its handler gets the StepError.
       def make_last_try(error)
         close
-        causes = with_causes(error)
-        own, row = @tracker.received.find { |one, _| with_causes(one).intersect?(causes) }
+        causes = Exceptions.with_causes(error)
+        own, row = @tracker.received.find do |one, _|
+          Exceptions.with_causes(one).intersect?(causes)
+        end
         return unless row && row[:has_tries_left] && !Steps.given_up?(row)
 
         write_row(row, state: "failed", error: error_fields(own))
@@ -66,8 +68,6 @@ module Muster
       def error_fields(error)
         @run.error_code_and_message(error).tap { _1[:code].prepend("_") if CODES.any?(_1[:code]) }
       end
-
-      def with_causes(error) = Enumerator.produce(error, &:cause).take_while(&:itself)
     end
   end
 end
