@@ -542,7 +542,9 @@ static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run,
     bool stuck = p->cause == CAUSE_STUCK;
     char text[APP_WHY_BYTES + 80];
 
-    snprintf(text, sizeof text, "its process %s", p->why);
+    /* A runtime reports its crash on standard error, which is not part of any job's log. */
+    snprintf(text, sizeof text, "its process %s%s", p->why,
+             p->has_status ? "; check the worker's output for the cause" : "");
     if (stuck && stop != STOP_NONE)
         snprintf(text, sizeof text, "it did not stop when it was told to, so its process was %s",
                  p->app->options.command ? "killed" : "disconnected");

@@ -310,7 +310,8 @@ class Trouble(App):
         others = [self.submit_and_wait_for_start("--max-attempts=1", gate="gate")[0]]
         culprit = self.submit_with_args("--max-attempts=2", "--backoff=fixed:1ms", crash=True)
         self.assertEqual(self.wait_parked_error(culprit),
-                         ("process_died", "its process ended (exit status 137)"))
+                         ("process_died", "its process ended (exit status 137); "
+                                          "check the worker's output for the cause"))
         self.assertEqual(len(self.wait_handled("job", culprit)), 3)
         self.assertEqual(len(self.wait_handled("job", others[0], count=2)), 2)
         self.run_for_result()  # New jobs run while a suspect is still running.
