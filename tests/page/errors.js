@@ -82,6 +82,6 @@ await runInBrowser(`${address}/errors`, async page => {
     await page.getByRole("navigation", { name: "States" }).getByText("6 failing").waitFor();
     await page.getByRole("row", { name: /retry .*\d\d:\d\d.*answered 401 for user 2.*1 of 25/ })
         .getByRole("link", { name: "crm.sync" }).click();
-    await page.getByText("Last error: CRM answered 401 for user 2").waitFor();
+    await page.getByText("Last error: exit_1 CRM answered 401 for user 2").waitFor();
 }, { expected: /status of 503/ });
 closeStdin();

@@ -1,20 +1,19 @@
 // Shows a job's attempts with their outcomes, and its log.
 
+import { LAST_LINES, LogLines, splitLog } from "./log.js";
 import { ChoiceButtons, DurationCell, escapeControls, html } from "./parts.js";
 import { viewUrl } from "./router.js";
 import { brokerNow, formatCount, makeTimeAxis } from "./text.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
-const LAST = 12; // log lines shown until the user asks for all
 const SHOWN = 25; // attempts
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: terminal codes begin with ESC
-const TERMINAL_CODES = /\u001b\[[\d;]*[A-Za-z]/g;
+const CRASH_CODES = ["process_died", "WorkerLostError"]; // the second is Celery's
+// The kernel kills a process that uses too much memory, and a runtime aborts when it gets no more.
+// A shell reports these two signals as exit statuses.
+const MEMORY_SIGNALS = /SIGKILL|SIGABRT|exit status 13[47]/;
 
 /** @typedef {import("./follow.js").Line} Line */
-
-/** @param {string} line */
-const cleanLogLine = (line) => escapeControls(line.replace(TERMINAL_CODES, ""));
 
 /** @param {Job} job */
 const lastEndedAttempt = (job) => job.attempts.at(-1)?.attempt ?? 0;
@@ -42,15 +41,18 @@ function allAttempts(job) {
 
 /** Explains an attempt's error code where its message does not; otherwise returns "".
  * @param {Job} job @param {Attempt} run */
-function explainError(job, { code, outcome }) {
+export function explainError(job, { code, message, outcome }) {
   const texts = /** @type {Record<string, string>} */ ({
     exit_65: "Exit status 65 tells muster not to retry.",
     exit_78: "Exit status 78 means that the command is not configured correctly.",
     signal_SIGKILL: "It was killed, possibly because the machine ran out of memory.",
+    WorkerLostError: "Its process crashed. Check the worker's output for the cause.",
     timeout: `It ran longer than its timeout, ${job.run_timeout}.`,
     stalled: `It reported no progress or output for ${job.stall}.`,
     total_timeout: `All attempts together took longer than ${job.total_timeout}.`,
   });
+  if (code && CRASH_CODES.includes(code) && MEMORY_SIGNALS.test(message ?? ""))
+    return `${texts[code] ?? ""} The process may have run out of memory.`;
   if (code && code in texts) return texts[code];
   if (outcome !== "lost") return "";
   return "Its worker was lost. This does not count as a failure; another worker runs it.";
@@ -153,10 +155,8 @@ export function Attempts({ job }) {
 /** Returns the log of an attempt, which is named by its number or, if it is running, by "now".
  * @param {Job} job @param {Line[]} live @param {string} name */
 function logLines(job, live, name) {
-  const stored = job.attempts.find((run) => String(run.attempt) === name)?.log ?? "";
-  const lines = name === "now" ? live.map((line) => line.text) : stored.split("\n");
-  if (lines.at(-1) === "") lines.pop();
-  return lines;
+  if (name === "now") return live.map((line) => line.text);
+  return splitLog(job.attempts.find((run) => String(run.attempt) === name)?.log ?? "");
 }
 
 /** @param {HTMLElement} box */
@@ -188,23 +188,20 @@ export function AttemptLog({ job, lines: streamed }) {
   const lines = logLines(job, live, name);
   if (!names.length) return null;
 
-  const shown = all ? lines : lines.slice(-LAST);
+  const hasOnlyEarlierLog = names.length === 1 && Number(name) < lastEndedAttempt(job);
   const attemptButtons = html`
     <${ChoiceButtons} label="Attempt" words=${names.slice(-8)} value=${name} set=${setChosen} />`;
   const lengthButton = html`
     <button class="quiet" onClick=${() => setAll(!all)}>
-      ${all ? `Last ${LAST} lines` : `All ${formatCount(lines.length)} lines`}
+      ${all ? `Last ${LAST_LINES} lines` : `All ${formatCount(lines.length)} lines`}
     </button>`;
   return html`
     <div class="head">
       <h2>Log</h2>
       ${name === "now" && html`<small data-state="live">live from ${job.worker}</small>`}
+      ${hasOnlyEarlierLog && html`<small>from attempt ${name}</small>`}
       ${names.length > 1 && attemptButtons}
-      ${lines.length > LAST && lengthButton}
+      ${lines.length > LAST_LINES && lengthButton}
     </div>
-    <div role="log" aria-live="off" tabindex="0" class=${all ? "scroll" : ""} ref=${box}>
-      <ol class="log" dir="auto">
-        ${shown.map((line) => html`<li>${cleanLogLine(line) || " "}</li>`)}
-      </ol>
-    </div>`;
+    <${LogLines} lines=${lines} all=${all} boxRef=${box} />`;
 }

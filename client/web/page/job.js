@@ -2,7 +2,7 @@
 
 import { apiPath, get, post } from "./api.js";
 import { NOT_KEPT, RunAgainForm, areArgsKept, formatSubmitCommand } from "./again.js";
-import { AttemptLog, Attempts } from "./attempts.js";
+import { AttemptLog, Attempts, explainError } from "./attempts.js";
 import { ParkedChildren } from "./batch.js";
 import { BatchLink } from "./batches.js";
 import { bullMqMeta, isCeleryTask, openEnvelope, shownCheckpoint, shownName } from "./envelope.js";
@@ -65,6 +65,14 @@ const isEndedOrParked = (job) => hasEnded(job) || job.state === "parked";
 
 /** @param {Job} job */
 const isWaiting = (job) => !isEndedOrParked(job) && job.state !== "running";
+
+/** Whether the reader probably wants to know why the last attempt did not complete. That includes
+ * a snooze, which is how Rails' retry_on retries an error. @param {Job} job */
+function beginsWithLog(job) {
+  if (job.state === "completed" || stepWaitState(job)) return false;
+  if (job.state === "parked" || job.failures > 0) return true;
+  return job.state === "scheduled" && job.attempts.at(-1)?.outcome === "snoozed";
+}
 
 /** Returns when the job first started. For a job with steps that is its first attempt, while
  * started_at is its last; if that attempt is no longer kept, its first step serves.
@@ -416,9 +424,15 @@ function ParkedNotice({ job }) {
 }
 
 /** @param {{job: Job}} $ */
-function LastError({ job: { failures, error } }) {
-  if (!failures || !error) return null;
-  return html`<p>Last error: ${toOneLine(error.message || error.code)}</p>`;
+function LastError({ job }) {
+  if (!job.failures || !job.error) return null;
+  const { code, message } = job.error;
+  const attempt = job.attempts.findLast((run) => run.code === code);
+  return html`
+    <p>
+      Last error: <b>${toOneLine(code)}</b> ${message !== code && toOneLine(message)}${" "}
+      <small>${attempt && explainError(job, attempt)}</small>
+    </p>`;
 }
 
 /** @param {{id: string}} $ */
@@ -439,7 +453,7 @@ function JobColumns({ job, lines }) {
         ${isWaiting(job) && !stepWaitState(job) && html`<${StartConditions} job=${job} />`}
         ${job.state === "completed" && result}
         <${Attempts} job=${job} />
-        <${AttemptLog} job=${job} lines=${lines} />
+        ${!beginsWithLog(job) && html`<${AttemptLog} job=${job} lines=${lines} />`}
       </section>
       <section>
         <${JobArgs} job=${job} />
@@ -479,6 +493,7 @@ function JobView({ id }) {
     ${isWaiting(job) && html`<${LastError} job=${job} />`}
     ${open === "again" && html`<${RunAgainForm} job=${job} close=${close} />`}
     ${open === "signal" && html`<${SignalForm} job=${job} step=${step} close=${close} />`}
+    ${beginsWithLog(job) && html`<${AttemptLog} job=${job} lines=${lines} />`}
     ${awaitsCall && html`<${ParkedChildren} job=${job} step=${step} />`}
     ${job.steps && html`<${StepsTable} job=${job} steps=${job.steps} />`}
     <${JobColumns} job=${job} lines=${lines} />`;

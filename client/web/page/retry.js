@@ -3,6 +3,7 @@
 
 import { get, post } from "./api.js";
 import { clearErrorCache } from "./groups.js";
+import { LogLines, splitLog } from "./log.js";
 import { applyJobAction } from "./orders.js";
 import {
   ActionButton,
@@ -49,9 +50,13 @@ function RetriedJobStatus({ id }) {
 
 /** Builds a search for a group's jobs, from the words of the message that they share.
  * @param {Group} group */
-function groupSearchUrl({ kinds, message, failing }) {
-  const words = message.split(/[\s.,:;]+/).filter((word) => /^[a-z]{3,}$/i.test(word));
-  const terms = words.slice(0, 4);
+function groupSearchUrl({ kinds, message, variants, failing }) {
+  const withoutAddresses = message.split(/\s+/).filter((word) => !/[/@]/.test(word));
+  const terms = withoutAddresses
+    .flatMap((word) => word.split(/[.,:;]/))
+    .filter((word) => /^[a-z]{3,}$/i.test(word))
+    .filter((word) => variants.every(({ name }) => name.includes(word)))
+    .slice(0, 4);
   if (kinds.length === 1) terms.push(`kind:${kinds[0].name}`);
   terms.push(failing ? "state:failing" : "state:parked");
   return viewUrl("jobs", { q: terms.join(" ") });
@@ -241,14 +246,14 @@ export function ErrorGroupPanel({ group, filter }) {
   }, [group.group, tries]);
   if (!opened) return html`<p role="status">${failure || "…"}</p>`;
   const { jobs, ids } = opened;
-  const log = jobs[0]?.attempts.at(-1)?.log?.trimEnd();
-  const longMessage = group.message.length > 200 && group.message;
-  const output = log || longMessage;
+  const log = jobs[0]?.attempts.at(-1)?.log;
+  const longMessage = !log && group.message.length > 200 && group.message;
   const Actions = group.failing ? RetryFailingJobs : ParkedGroupActions;
   const newest = html`
     <${NewestJobs} jobs=${jobs.slice(0, SHOWN)} more=${ids.length - SHOWN} group=${group} />`;
   return html`
-    ${output && html`<pre tabindex="0">${escapeControls(output)}</pre>`}
+    ${log && html`<${LogLines} lines=${splitLog(log)} />`}
+    ${longMessage && html`<pre tabindex="0">${escapeControls(longMessage)}</pre>`}
     <${MessageVariants} opened=${opened} />
     <${Actions} opened=${opened} group=${group} over=${() => setOver(true)} />
     ${!over && newest}`;
