@@ -27,13 +27,17 @@ muster_integration(released_no_room released_spool)
 muster_integration(conformance_spool_expiry moving_bulk)
 muster_integration(conformance_answers conformance_spool_stuck sdk_refusals)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
+muster_integration(failures.ActiveJob failures.Bullmq failures.Celery failures.Django
+                   failures.OlderCelery failures.Page failures.Python failures.Ruby failures.Sidekiq
+                   failures.TypeScript)
 # These compute instead of waiting, so each counts as two tests.
 set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 2)
 # Unless it starts first, it finds two free slots only at the end, and then runs alone.
 set_tests_properties(integration.nextjs PROPERTIES COST 1000)
 # These mostly repeat the newest Celery's tests with an older one.
 muster_nightly(integration.celery.OlderTasks integration.celery.OlderWorkers
-               integration.celery_move.Installed integration.celery_pools.Installed)
+               integration.celery_move.Installed integration.celery_pools.Installed
+               integration.failures.OlderCelery)
 # Slow tests of rare cases.
 muster_nightly(integration.bullmq_disturbed integration.celery_disturbed
                integration.sidekiq_disturbed)
