@@ -24,4 +24,8 @@ await runInBrowser(new URL(`job?id=${pickled}`, address).href, async page => {
     await alert("must look like");
     await runWith('{"args": ["bob"]}');
     await args.filter({ hasText: "bob" }).waitFor();
+
+    // This word is only in the error, so the page searches all fields of the envelope.
+    await openPage(page, new URL("jobs?q=exit_65", address).href);
+    await page.locator("mark").first().waitFor();
 });

@@ -16,6 +16,7 @@ const OTHERS = 8; // fields after those that match
  * array is listed with an empty text.
  * @param {unknown} value @param {string} name @returns {Field[]} */
 function flattenFields(value, name) {
+  if (value === undefined) return [];
   if (typeof value === "string") return [{ name, text: value }];
   if (typeof value !== "object" || value === null || "rawJSON" in value)
     return [{ name, text: JSON.stringify(value) }];
