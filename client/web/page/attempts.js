@@ -155,7 +155,7 @@ export function Attempts({ job }) {
 /** Returns the log of an attempt, which is named by its number or, if it is running, by "now".
  * @param {Job} job @param {Line[]} live @param {string} name */
 function logLines(job, live, name) {
-  if (name === "now") return live.map((line) => line.text);
+  if (name === "now") return splitLog(live.map((line) => line.text).join("\n"));
   return splitLog(job.attempts.find((run) => String(run.attempt) === name)?.log ?? "");
 }
 

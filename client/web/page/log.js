@@ -27,3 +27,9 @@ export function LogLines({ lines, all, boxRef }) {
       <ol class="log" dir="auto">${shown.map(renderLine)}</ol>
     </div>`;
 }
+
+/** @param {Job} job */
+export function renderLastLog(job) {
+  const log = job.attempts.at(-1)?.log;
+  return log && html`<${LogLines} lines=${splitLog(log)} />`;
+}

@@ -3,7 +3,6 @@
 
 import { get, post } from "./api.js";
 import { clearErrorCache } from "./groups.js";
-import { LogLines, splitLog } from "./log.js";
 import { applyJobAction } from "./orders.js";
 import {
   ActionButton,
@@ -23,7 +22,7 @@ const SHOWN = 5; // jobs
 
 /** @typedef {import("./groups.js").Group} Group */
 /** @typedef {{ids: string[], jobs: Job[], queues: {name: string}[], kinds: {name: string}[],
- *     variants: Group["variants"]}} Opened */
+ *     variants: Group["variants"], log: unknown}} Opened */
 
 /** @param {Job | null} job */
 function describeRetriedJob(job) {
@@ -215,13 +214,14 @@ export function retryLabel(group) {
   return `${label}…`;
 }
 
-/** preview.js is loaded only now, to keep the home page small.
+/** These modules are loaded only now, to keep the home page small.
  * @param {Record<string, any>} asked */
 async function readGroup(asked) {
   const { TABLE_PREVIEW, summarizeJob } = await import("./preview.js");
+  const { renderLastLog } = await import("./log.js");
   const { groups } = await get("errors", { ...asked, preview: TABLE_PREVIEW });
   for (const job of groups[0]?.jobs ?? []) job.args = summarizeJob(job);
-  return groups[0];
+  return groups[0] && { ...groups[0], log: renderLastLog(groups[0].jobs[0]) };
 }
 
 /** @param {{group: Group, filter: Record<string, any>}} $ */
@@ -245,14 +245,13 @@ export function ErrorGroupPanel({ group, filter }) {
     );
   }, [group.group, tries]);
   if (!opened) return html`<p role="status">${failure || "…"}</p>`;
-  const { jobs, ids } = opened;
-  const log = jobs[0]?.attempts.at(-1)?.log;
+  const { jobs, ids, log } = opened;
   const longMessage = !log && group.message.length > 200 && group.message;
   const Actions = group.failing ? RetryFailingJobs : ParkedGroupActions;
   const newest = html`
     <${NewestJobs} jobs=${jobs.slice(0, SHOWN)} more=${ids.length - SHOWN} group=${group} />`;
   return html`
-    ${log && html`<${LogLines} lines=${splitLog(log)} />`}
+    ${log}
     ${longMessage && html`<pre tabindex="0">${escapeControls(longMessage)}</pre>`}
     <${MessageVariants} opened=${opened} />
     <${Actions} opened=${opened} group=${group} over=${() => setOver(true)} />
