@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <strings.h>
 
+#include "proto/base/text/words.h"
+
 #define HEX_ID_MIN    8  /* the fewest hex digits of an ID; fewer may be a word: "added" */
 #define ID_MIN        12 /* the fewest letters and digits of any other ID */
 #define ID_DIGITS_MIN 3  /* the fewest digits in such an ID */
@@ -169,12 +171,7 @@ static size_t find_text(struct slice s, size_t at, const char *text)
     return at;
 }
 
-static bool contains(struct slice s, const char *text)
-{
-    return find_text(s, 0, text) < s.len;
-}
-
-/* Quotes end an address as spaces do, or JSON without spaces would be a single address. */
+/* An address ends at a space or a quote, so that compact JSON is not read as one address. */
 static bool ends_address(struct slice s, size_t at)
 {
     uint8_t c = s.data[at];
@@ -192,7 +189,7 @@ static size_t address_length(struct slice s, size_t at)
     while (end < s.len && !ends_address(s, end))
         end++;
     struct slice word = slice_of(s.data + at, end - at);
-    return contains(word, "/") || contains(word, "@") ? word.len : 0;
+    return text_contains(word, "/") || text_contains(word, "@") ? word.len : 0;
 }
 
 /* Returns the host of the URL in this word, or an empty slice. */
@@ -210,12 +207,13 @@ static struct slice url_host(struct slice word)
     return slice_of(word.data + begin, end - begin);
 }
 
-static bool ends_with_error_code(struct slice s)
+static bool has_error_code(struct slice s)
 {
-    size_t last_word = s.len;
-    while (last_word > 0 && s.data[last_word - 1] != ' ')
-        last_word--;
-    return last_word < s.len && error_code_length(s, last_word) == s.len - last_word;
+    for (size_t at = 0; at < s.len; at++)
+        if ((at == 0 || s.data[at - 1] == ' ') && error_code_length(s, at) &&
+            !address_length(s, at))
+            return true;
+    return false;
 }
 
 /* Returns PATH if the message has the form "program: PATH: reason", or else an empty slice. Only
@@ -227,16 +225,17 @@ static struct slice path_after_program(struct slice s)
         return SLICE_EMPTY;
     size_t begin = space + 1, end = find_text(s, begin, ": ");
     struct slice name = slice_of(s.data + begin, end - begin);
-    if (end == s.len || !contains(name, "/") || contains(name, "\n"))
+    if (end == s.len || !text_contains(name, "/") || text_contains(name, "\n"))
         return SLICE_EMPTY;
     /* A failed request keeps its host and status: "sync: GET /users returned 503: try later". */
-    return contains(name, "://") || ends_with_error_code(name) ? SLICE_EMPTY : name;
+    return text_contains(name, "://") || has_error_code(name) ? SLICE_EMPTY : name;
 }
 
 /* ---- the normalized text ---- */
 
 struct output {
     char *text;
+    bool is_json;
     struct normalized_error result;
 };
 
@@ -280,7 +279,7 @@ static size_t put_next(struct output *out, struct slice s, size_t at)
 {
     size_t code = begins_word(s, at) ? error_code_length(s, at) : 0;
     /* In JSON, all words are quoted, so quoted words are kept there. */
-    size_t quoted = code || is_json(s) ? 0 : quoted_word_length(s, at);
+    size_t quoted = code || out->is_json ? 0 : quoted_word_length(s, at);
     if (quoted) {
         out->result.lost_quoted_word = true;
         return put_placeholder(out, slice_of(s.data + at, quoted));
@@ -295,8 +294,8 @@ static size_t put_next(struct output *out, struct slice s, size_t at)
 
 struct normalized_error error_normalize(struct slice message, char *out)
 {
-    struct output output = {.text = out};
-    struct slice path = is_json(message) ? SLICE_EMPTY : path_after_program(message);
+    struct output output = {.text = out, .is_json = is_json(message)};
+    struct slice path = output.is_json ? SLICE_EMPTY : path_after_program(message);
     for (size_t at = 0; at < message.len;) {
         if (path.len && path.data == message.data + at)
             at += put_placeholder(&output, path);

@@ -8,7 +8,7 @@
 
 struct normalized_error {
     size_t len;
-    bool lost_quoted_word; /* that word may have been all that told two faults apart */
+    bool lost_quoted_word; /* if so, different errors may now look alike */
 };
 
 /* Writes the message with # in place of numbers, IDs, quoted words, paths, mail addresses and URLs,

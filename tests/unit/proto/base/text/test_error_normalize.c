@@ -114,6 +114,7 @@ static void test_a_path_after_a_program_may_contain_spaces(void **state)
     check_normalized("sh: vips: not found", "sh: vips: not found");
     check_normalized("cat: cannot open in/a", "cat: cannot open #");
     check_normalized("sync: GET /a returned 503: later", "sync: GET # returned 503: later");
+    check_normalized("sync: HTTP 401 from /a: later", "sync: HTTP 401 from # later");
     check_normalized("sync: GET http://crm/a failed: later", "sync: GET #crm failed: later");
 }
 
