@@ -98,14 +98,18 @@ static void print_error(const json_t *event, const json_t *error)
 }
 
 /* A snooze has no message. But if the application retries by snoozing, as Rails' retry_on does, the
- * log ends with the error. Indented lines are skipped, since they are the error's stack frames. */
-static void print_last_log_line(const json_t *attempt)
+ * log ends with the error: either in a library's summary, or in the last line. */
+static void print_snooze_reason(const json_t *attempt)
 {
-    const char *log = json_text(attempt, "log"), *start = NULL;
-    for (const char *at = log; *at; at++)
-        if ((at == log || at[-1] == '\n') && !strchr(" \t\n", *at))
-            start = at;
-    char *line = start ? strndup(start, strcspn(start, "\n")) : NULL;
+    static const char summary[] = "\nfailed with ";
+    const char *log = json_text(attempt, "log");
+    size_t end = strlen(log);
+    while (end && log[end - 1] == '\n')
+        end--;
+    const char *newline = memrchr(log, '\n', end), *start = newline ? newline + 1 : log;
+    for (const char *at = strstr(log, summary); at; at = strstr(start, summary))
+        start = at + strlen(summary);
+    char *line = end ? strndup(start, strcspn(start, "\n")) : NULL;
     if (line)
         print_truncated_reason(line);
     free(line);
@@ -152,7 +156,7 @@ static void print_job_event(const struct display *d, const char *word, const jso
     if (failed || parked || strcmp(json_text(event, "code"), "discarded") == 0)
         print_error(event, failed ? attempt : json_object_get(job, "error"));
     if (snoozed)
-        print_last_log_line(attempt);
+        print_snooze_reason(attempt);
     print_job_link(d, slice_str(json_text(event, "id")));
 }
 

@@ -152,7 +152,7 @@ class Celery(ConformanceWithTimeouts, celery.CeleryCase):
         self.worker = None
 
     def send(self, call):
-        self.worker = self.worker or self.start_worker("--without-mingle", app="celery_app")
+        self.worker = self.worker or self.start_worker("-c1", "--without-mingle", app="celery_app")
         sender = self.start(self.python, "-c", f"from celery_app import *; {call}")
         self.assertEqual(sender.wait(90), 0, sender.log())
         return max(job["id"] for job in self.json("list", "--queue=celery"))
@@ -169,21 +169,35 @@ class Celery(ConformanceWithTimeouts, celery.CeleryCase):
                 self.assertIn(f"KeyError: 'customer'\n{self.frame('plain')}", self.summary(attempt))
                 self.assertEqual(attempt["log"].count(", in plain"), 1)
 
-    def test_the_failure_of_an_inner_task_is_not_the_jobs(self):
+    def test_an_error_that_is_passed_without_being_raised(self):
+        for how in "wrap", "hide":
+            attempt = self.first_attempt(self.send(f"handle.delay({how!r})"))
+            self.assertIn("with ValueError: not ready\n  at celery_app.py:", self.summary(attempt))
+            self.assertEqual("KeyError" in attempt["log"], how == "wrap")
+
+    def test_an_inner_task_does_not_fail_the_job(self):
         attempt = self.first_attempt(self.send("handle.delay('apply')"))
         self.assertEqual(attempt["outcome"], "completed")
         self.assertIn(", in plain", attempt["log"])
         self.assertNotIn("failed with", attempt["log"])
 
-    def assert_each_line_is_stored_once(self, loggers):
+    def assert_each_line_is_stored_once(self, loggers, signal="setup_logging", **settings):
+        self.environment["LOGGING_SIGNAL"] = signal
         own = {"handlers": ["console"], "level": "INFO", "propagate": False}
         self.environment["LOGGING"] = json.dumps({
             "version": 1, "handlers": {"console": {"class": "logging.StreamHandler"}},
-            "loggers": {name: own | more for name, more in loggers.items()}})
+            "loggers": {name: own | more for name, more in loggers.items()}, **settings})
         log = self.first_attempt(self.send("charge.delay()"))["log"]
         self.assertEqual([log.count("charging order 7"), log.count(", in plain")], [1, 1], log)
         log = self.first_attempt(self.send("handle.delay('retry')"))["log"]
         self.assertEqual(log.count("handling with retry"), 1, log)
+        return log
+
+    def test_a_console_handler_whose_output_celery_redirects(self):
+        log = self.assert_each_line_is_stored_once(
+            {"billing": {}}, "worker_process_init", disable_existing_loggers=False,
+            root={"handlers": ["console"]})
+        self.assertEqual(log.count("printed by the task"), 1, log)
 
     def test_loggers_that_do_not_propagate(self):
         self.assert_each_line_is_stored_once({
@@ -252,6 +266,10 @@ class TypeScript(Conformance, WebCase):
         sdk.npm_install_offline(self.cluster.folder, *tarballs)
         self.install()
         self.start_application("node", "jobs.mjs")
+
+    def test_an_uncaught_exception_has_a_summary(self):
+        summary = self.summary(self.first_attempt(self.enqueue("uncaught")))
+        self.assertIn(f"TypeError: no customer\n{self.frame('plain')}", summary)
 
 
 class Bullmq(Conformance, BullmqCase):

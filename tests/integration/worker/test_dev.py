@@ -54,9 +54,11 @@ class Dev(UpCase):
         self.wait_printed(dev, rf" parked +work, attempt 2: no .{{0,5}}luck  {link}{job}$")
         self.assertRegex(dev.out(), r" failed +work, attempt 1.*luck")
         self.assertEqual((dev.out() + dev.log()).count("luck"), 2)
-        job = self.post_job(args={"snooze": "first\nretry: \x1b[2JTimeout\n  at job.rb:3\n"})
+        job = self.post_job(args={"snooze": "first\nretry: \x1b[2JTimeout\n"})
         self.wait_printed(dev,
                           rf" snoozed +work, attempt 1.*: retry: .{{0,5}}Timeout  {link}{job}$")
+        job = self.post_job(args={"snooze": "trace\nfailed with IOError: down\ncaused by EPIPE\n"})
+        self.wait_printed(dev, rf" snoozed +work, attempt 1.*: IOError: down  {link}{job}$")
         self.assertNotIn("\x1b", dev.out())
 
         for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes",

@@ -38,4 +38,8 @@ function odd() {
   throw new OddError(); // @odd
 }
 
-export default { wrapped, plain, odd };
+function uncaught(log) {
+  return new Promise(() => setImmediate(plain, log));
+}
+
+export default { wrapped, plain, odd, uncaught };

@@ -18,7 +18,7 @@ def set_up_logging(**_):
 
 
 if "LOGGING" in os.environ:
-    signals.setup_logging.connect(set_up_logging)
+    getattr(signals, os.environ["LOGGING_SIGNAL"]).connect(set_up_logging)
 
 
 @app.task(autoretry_for=(Exception,), max_retries=1, default_retry_delay=0)
@@ -29,6 +29,7 @@ def bill(way):
 @app.task(bind=True)
 def handle(task, how):
     get_task_logger(__name__).warning("handling with %s", how)
+    print("printed by the task")
     if how == "apply":
         charge.apply()
         return
@@ -37,6 +38,10 @@ def handle(task, how):
     except KeyError as error:
         if how == "reject":
             raise Reject(error)
+        if how == "wrap":
+            raise task.retry(exc=ValueError("not ready"), countdown=3600)
+        if how == "hide":
+            raise Reject(ValueError("not ready")) from None
         if how == "exit":
             sys.exit(3)
         raise task.retry(countdown=3600)

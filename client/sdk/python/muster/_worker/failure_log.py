@@ -45,13 +45,14 @@ def format_traceback(error: BaseException) -> str:
 def format_summary(error: BaseException) -> str:
     """Names the error and its deepest cause, and says where each was raised."""
     chain = _with_causes(error)
-    lines = _describe_last("failed with", [error])
+    lines = _describe_deepest("failed with", [error])
     if len(chain) > 1:
-        lines += _describe_last("caused by", chain)
+        lines += _describe_deepest("caused by", chain)
     return "\n".join(lines)
 
 
 def without_summary(log: str) -> str:
+    """Also removes the earlier copy that an interrupted job may have logged."""
     found = _SUMMARY.search(log)
     return log.replace(found[0], "") if found else log
 
@@ -60,20 +61,20 @@ def _with_causes(error: BaseException) -> list[BaseException]:
     chain = [error]
     with contextlib.suppress(Exception):  # a class can override any attribute
         while len(chain) < _CHAIN_MAX:
-            cause = _cause_of(chain[-1])
+            cause = cause_of(chain[-1])
             if not isinstance(cause, BaseException) or any(cause is seen for seen in chain):
                 break
             chain.append(cause)
     return chain
 
 
-def _cause_of(error: BaseException) -> object:
+def cause_of(error: BaseException) -> BaseException | None:
     if members := group_members(error):
         return members[0]
     return error.__cause__ if error.__suppress_context__ else error.__context__
 
 
-def _describe_last(prefix: str, chain: list[BaseException]) -> list[str]:
+def _describe_deepest(prefix: str, chain: list[BaseException]) -> list[str]:
     error = chain[-1]
     headline = f"{prefix} {_class_name(error)}"
     if message := error_message(error, ""):

@@ -107,8 +107,10 @@ def _enter_hooks_and_set_answer(run: Run, state: RunState) -> Iterator[None]:
                     _join_steps_and_raise_ending(state.journal)
             # A handler that has seen `stopping` may have left its work half done, and a result
             # does not undo a timeout.
-            if (state.has_seen_stop or state.stop_reason == "timeout") and state.stopping:
+            if state.stop_reason == "timeout":
                 state.raise_stopped(state.stack_at_timeout)
+            if state.has_seen_stop:
+                state.raise_if_stopped()
         # A hook may have swallowed the interrupt.
         answer = {"release": True} if state.is_interrupted else answer_for_result(state)
     except BaseException as error:  # sys.exit() in a job ends only that job

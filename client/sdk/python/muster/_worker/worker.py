@@ -221,7 +221,7 @@ class _Worker:
 
 def _request_stop(run: Run, reason: str) -> None:
     state = state_of(run)
-    if reason == "timeout":  # if the handler returns late, no exception tells what took so long
+    if reason == "timeout":  # a handler that returns late leaves no traceback, so save it now
         state.stack_at_timeout = current_stack(state)
     state.request_stop(reason)
 

@@ -4,6 +4,7 @@ import logging
 import os
 import sys
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
@@ -18,7 +19,7 @@ from celery.exceptions import Ignore, Reject, Retry, WorkerShutdown, WorkerTermi
 from celery.utils.serialization import get_pickleable_exception
 
 from .._values import to_json
-from .._worker.failure_log import format_summary, format_traceback
+from .._worker.failure_log import cause_of, format_summary, format_traceback
 from ._envelope import Envelope, Message
 from ._start_gate import pass_gate
 
@@ -45,22 +46,21 @@ def task_ids(canvas: object) -> Iterator[object]:
             yield from task_ids(part)
 
 
-def _unwrap(raised: BaseException | None) -> BaseException | None:
+def _underlying_error(raised: BaseException | None) -> BaseException | None:
     """Returns the error behind one of Celery's control exceptions, or None if there is none."""
-    if isinstance(raised, Ignore):
+    if raised is None or isinstance(raised, Ignore):
         return None
-    if isinstance(raised, Retry):
-        return _reason_for_retry(raised)
-    if isinstance(raised, Reject) and isinstance(raised.reason, BaseException):
-        return raised.reason
-    return raised
+    if not isinstance(raised, (Retry, Reject)):
+        return raised
 
-
-def _reason_for_retry(retry: Retry) -> BaseException | None:
-    """Prefers the error that the task was handling, since `retry.exc` may be only a copy."""
-    error: BaseException | None = retry.exc if retry.__context__ is None else retry.__context__
-    was_never_raised = error is not None and not getattr(error, "__traceback__", None)
-    return retry if was_never_raised else error
+    # The args have the error that the task passed. Retry.exc may be a copy without the causes.
+    errors = (arg for arg in raised.args if isinstance(arg, BaseException) and arg is not raised)
+    given = next(errors, None)
+    if given is None:
+        return cause_of(raised) if isinstance(raised, Retry) else raised
+    if not given.__traceback__:  # it was never raised, as in retry(exc=NotReady())
+        given.__traceback__, given.__context__ = raised.__traceback__, cause_of(raised)
+    return given
 
 
 class NextAttempt(NamedTuple):
@@ -126,7 +126,7 @@ class Run:
 
     def note_failure(self, raised: BaseException | None) -> None:
         """Only the first failure counts. Later ones come from the code that handles it."""
-        error = _unwrap(raised)
+        error = _underlying_error(raised)
         if error is not None and not self.failure_text:
             self.failure_text = f"{format_traceback(error)}\n{format_summary(error)}\n"
 
@@ -152,7 +152,7 @@ class _JobLogHandler(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         run = current_run.get()
-        if run:
+        if run and not _is_echo(record):
             with suppress(Exception):  # the application's own handlers report a bad record
                 run.log(f"{self.format(record)}\n")
 
@@ -170,11 +170,29 @@ def _loggers_of(task_module: str) -> list[logging.Logger]:
     return [logging.root, logging.getLogger("celery.task"), logging.getLogger(task_module)]
 
 
+def _end_of_propagation(logger: logging.Logger) -> logging.Logger:
+    while logger.propagate and logger.parent:
+        logger = logger.parent
+    return logger
+
+
+def _is_echo(record: logging.LogRecord) -> bool:
+    """Whether the record repeats another one that the job's log receives.
+
+    Celery turns what a task prints into records, including the output of a console handler.
+    """
+    if record.name != "celery.redirected":
+        return False
+    for frame, _ in traceback.walk_stack(sys._getframe()):
+        if frame.f_code is logging.StreamHandler.emit.__code__:
+            source = logging.getLogger(frame.f_locals["record"].name)
+            return _job_log in _end_of_propagation(source).handlers
+    return False
+
+
 def _capture_logs(task_module: str) -> None:
-    """Listens only at the last logger that a record reaches, so that it is stored once."""
-    for logger in _loggers_of(task_module):
-        while logger.propagate and logger.parent:
-            logger = logger.parent
+    """Attaches the handler where propagation ends, so that each record is stored once."""
+    for logger in map(_end_of_propagation, _loggers_of(task_module)):
         if _job_log not in logger.handlers:  # addHandler() would take a lock for each task
             logger.addHandler(_job_log)
 

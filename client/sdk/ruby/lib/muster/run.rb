@@ -67,9 +67,11 @@ module Muster
       raise stopped_error if stopped?
     end
 
-    # Returns a Stopped whose backtrace shows where the job was when it was asked to stop.
+    # Returns a Stopped. After a timeout, its backtrace shows where the job was when time ran out.
     def stopped_error
-      Stopped.new("the job was stopped: #{stop_reason}").tap { _1.set_backtrace(@stack_at_stop) }
+      error = Stopped.new("the job was stopped: #{stop_reason}")
+      error.set_backtrace(@stack_at_timeout)
+      error
     end
 
     # As Kernel#sleep, but raises Stopped as soon as the job is to stop.
@@ -132,7 +134,7 @@ module Muster
     # Asks the job to stop. It only sets a flag, since raising in another thread corrupts state.
     def stop(reason)
       @lock.synchronize do
-        @stack_at_stop ||= @threads.last&.backtrace
+        @stack_at_timeout = @threads.last&.backtrace if reason == "timeout"
         @stop_reason = reason
         @wakeup&.broadcast
       end

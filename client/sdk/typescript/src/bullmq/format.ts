@@ -77,7 +77,7 @@ export interface Row extends Line {
 
 /** In an attempt's log, this separates the rows of `job.log()` from the error. */
 export const STACK_HEADING = "--- stack trace ---\n";
-/** This follows the stack trace. An earlier attempt keeps it even if the first heading is cut. */
+/** This starts the summary. It survives when truncation removes STACK_HEADING. */
 export const SUMMARY_HEADING = "--- summary ---\n";
 
 /** Applications compare `failedReason` with this text of BullMQ. */

@@ -91,7 +91,7 @@ function formatFrame({ file, line, name }: Frame): string {
   return `  ${toOneLine(text, FRAME_BYTES)}`;
 }
 
-function describeLast(prefix: string, chain: unknown[]): string[] {
+function describeDeepest(prefix: string, chain: unknown[]): string[] {
   const thrown = chain.at(-1);
   const name = readOr(undefined, () => classNameOf(thrown)) ?? "Error";
   const message = readOr("", () => messageOf(thrown));
@@ -103,7 +103,7 @@ function describeLast(prefix: string, chain: unknown[]): string[] {
 /** Accepts any thrown value, and never throws. */
 export function formatSummary(thrown: unknown): string {
   const chain = withCauses(thrown);
-  const lines = describeLast("failed with", [thrown]);
-  if (chain.length > 1) lines.push(...describeLast("caused by", chain));
+  const lines = describeDeepest("failed with", [thrown]);
+  if (chain.length > 1) lines.push(...describeDeepest("caused by", chain));
   return lines.join("\n");
 }

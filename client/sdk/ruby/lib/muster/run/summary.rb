@@ -24,14 +24,14 @@ module Muster
       class << self
         def of(error)
           chain = Exceptions.with_causes(error)
-          lines = describe_last("failed with", [error])
-          lines += describe_last("caused by", chain) if chain.size > 1
+          lines = describe_deepest("failed with", [error])
+          lines += describe_deepest("caused by", chain) if chain.size > 1
           "#{lines.join("\n")}\n"
         end
 
         private
 
-        def describe_last(prefix, chain)
+        def describe_deepest(prefix, chain)
           error = chain.last
           message = Exceptions.read_or("") { Values.to_utf8(error.message) }
           headline = "#{prefix} #{Values.to_utf8(error.class)}"
