@@ -1,5 +1,7 @@
 # frozen_string_literal: true
 
+require "rbconfig"
+
 module Muster
   class Run
     # The last lines of a failed attempt's log: the error, its deepest cause, and where each was
