@@ -98,6 +98,19 @@ class Throttled(SidekiqCase):
         self.await_events("a", ["start", "end"] * 3)
         self.assertEqual((worker.out() + worker.log()).count("ByKey is waiting"), 1)
 
+    def test_threads_that_meet_the_same_error_warn_once(self):
+        output = self.run_to_end("ruby", *FLAGS, "-e", """
+            warning = Muster::Sidekiq::Plugins::Throttled::Admission.method(:warn)
+            TracePoint.new(:line) { Thread.pass }.enable(target: warning) # provokes the race
+            threads = Array.new(5) do
+              Thread.new do
+                Thread.pass until threads
+                100.times { warning.call("Class#{_1}", "an outage") }
+              end
+            end
+            threads.each(&:join)""")
+        self.assertEqual(output.count("an outage"), 100)
+
     def test_untried_versions_are_refused(self):
         for version, command in ("1.3.0", SIDEKIQ), ("3.0.0", ["ruby", "-e", "1"]):
             self.assertIn(f"does not support sidekiq-throttled {version}",

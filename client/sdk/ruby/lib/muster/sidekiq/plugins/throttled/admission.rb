@@ -13,14 +13,17 @@ module Muster
           MIN_SNOOZE = 1 # seconds
           ERROR_DELAY = 2 # seconds
           WARNING_INTERVAL = 60 # seconds
+          WARNING_LOCK = Mutex.new
 
           @next_warning = {}
 
           # Warns once in a while, since an error repeats for every job of its class.
           def self.warn(kind, text)
-            return if @next_warning[kind]&.seconds_left&.positive?
+            WARNING_LOCK.synchronize do
+              return if @next_warning[kind]&.seconds_left&.positive?
 
-            @next_warning[kind] = HTTP::Deadline.new(WARNING_INTERVAL)
+              @next_warning[kind] = HTTP::Deadline.new(WARNING_INTERVAL)
+            end
             ::Sidekiq.logger.warn("muster: #{text}")
           end
 
