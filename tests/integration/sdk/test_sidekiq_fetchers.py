@@ -101,7 +101,8 @@ class Throttled(SidekiqCase):
     def test_threads_that_meet_the_same_error_warn_once(self):
         output = self.run_to_end("ruby", *FLAGS, "-e", """
             warning = Muster::Sidekiq::Plugins::Throttled::Admission.method(:warn)
-            TracePoint.new(:line) { Thread.pass }.enable(target: warning) # provokes the race
+            limit = Muster::LogLimiter.instance_method(:limit)
+            TracePoint.new(:line) { Thread.pass }.enable(target: limit) # provokes the race
             threads = Array.new(5) do
               Thread.new do
                 Thread.pass until threads

@@ -1,24 +1,22 @@
 # frozen_string_literal: true
 
+require_relative "../log_limiter"
+
 module Muster
   class Spool
     # Tells the application's log what happens to the spool, without flooding it.
     # @api private
     class Log
-      REPEAT = 60 # seconds
       MAX_NAMED_FILES = 3 # for each error code
 
       def initialize(path)
         @path = path
-        @muted = {}
+        @limiter = LogLimiter.new
       end
 
-      # Reports a condition that may last, at most once in REPEAT for each topic.
+      # Reports a condition that may last, only once in a while for each topic.
       def throttled(topic, text, level: :error)
-        return if @muted[topic] && !@muted[topic].over?
-
-        @muted[topic] = HTTP::Deadline.new(REPEAT)
-        write(level, text)
+        @limiter.limit(topic) { write(level, text) }
       end
 
       def stuck(error)

@@ -1,5 +1,7 @@
 # frozen_string_literal: true
 
+require_relative "../../../log_limiter"
+
 module Muster
   module Sidekiq
     module Plugins
@@ -12,19 +14,12 @@ module Muster
           UNAVAILABLE = /\b(LOADING|READONLY|BUSY|MASTERDOWN|MISCONF|OOM) / # replies of Redis
           MIN_SNOOZE = 1 # seconds
           ERROR_DELAY = 2 # seconds
-          WARNING_INTERVAL = 60 # seconds
-          WARNING_LOCK = Mutex.new
 
-          @next_warning = {}
+          @limiter = LogLimiter.new
 
           # Warns once in a while, since an error repeats for every job of its class.
           def self.warn(kind, text)
-            WARNING_LOCK.synchronize do
-              return if @next_warning[kind]&.seconds_left&.positive?
-
-              @next_warning[kind] = HTTP::Deadline.new(WARNING_INTERVAL)
-            end
-            ::Sidekiq.logger.warn("muster: #{text}")
+            @limiter.limit(kind) { ::Sidekiq.logger.warn("muster: #{text}") }
           end
 
           def initialize(run, throttle)
