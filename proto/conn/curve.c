@@ -1,6 +1,7 @@
 /* curve.c: keys as text, in files, and as socket options. Copies of secrets are wiped. */
 #include "proto/conn/curve.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -19,6 +20,9 @@
  * is accepted if no handler answers. */
 #define ENFORCE_DOMAIN 93
 #define Z85_BYTES      41
+/* This many letters and digits in a row are rare in a path. They remain when a key is cut, quoted
+ * or encoded. */
+#define KEY_FRAGMENT_MIN 16
 
 __attribute__((format(printf, 4, 5))) static int refuse(int error, char *why, size_t why_size,
                                                         const char *format, ...)
@@ -79,6 +83,14 @@ int curve_make(const char *name, struct curve_identity *ret)
 
 /* ---- files ---- */
 
+bool curve_may_be_key_text(const char *value)
+{
+    size_t run = 0;
+    for (const char *c = value; *c && run < KEY_FRAGMENT_MIN; c++)
+        run = isalnum((unsigned char)*c) ? run + 1 : 0;
+    return run == KEY_FRAGMENT_MIN && access(value, F_OK) != 0;
+}
+
 int curve_write(const char *path, const struct curve_identity *identity, char *why, size_t why_size)
 {
     char public_text[CURVE_TEXT_BYTES], secret_text[CURVE_TEXT_BYTES];
@@ -131,6 +143,10 @@ int curve_read(const char *path, struct curve_identity *ret, char *why, size_t w
 {
     struct stat about;
     struct buf text;
+    if (curve_may_be_key_text(path))
+        return refuse(MUSTER_EIO, why, why_size,
+                      "cannot find the key file, whose name is not shown because it looks like a "
+                      "key; only MUSTER_KEY may hold a key instead of a path");
     buf_init(&text, FILE_MAX_BYTES);
     int error = file_read(path, &text);
     struct slice words = buf_slice(&text);
@@ -209,7 +225,7 @@ static int read_server_keys(const char *given, const char *from, struct curve_cl
     if (error)
         refuse(error, why, why_size,
                "%s: \"%s\" is neither a public key (64 hex digits) nor a file containing one: %s",
-               from, given, file_error_text(error));
+               from, curve_may_be_key_text(given) ? "..." : given, file_error_text(error));
     else if (other)
         error = refuse(MUSTER_EINVAL, why, why_size, "%s: %s is %s", from, given, other);
     else if (words.len == 0)
@@ -232,10 +248,27 @@ static const char *or_environment(const char *given, const char *variable)
     return value && *value ? value : NULL;
 }
 
+/* Reads MUSTER_KEY. No other setting may hold the key itself, since other users can usually read
+ * command lines and settings files. */
+static int read_key_variable(const char *value, struct curve_identity *ret, char *why,
+                             size_t why_size)
+{
+    struct slice text = slice_str(value);
+    if (!curve_may_be_key_text(value))
+        return curve_read(value, ret, why, why_size);
+    if (!encoding_check_and_skip_bom(&text) && take_identity(text, ret))
+        return 0;
+    return refuse(MUSTER_EINVAL, why, why_size,
+                  "the value is neither a valid key nor an existing file; set it to the path of a "
+                  "key file, or to that file's last line (NAME PUBLIC SECRET) without quotes");
+}
+
 int curve_client_read(const char *key, const char *server_key, struct curve_client *ret,
                       bool *ret_given, char *why, size_t why_size)
 {
-    const char *key_from = key ? "key" : "MUSTER_KEY";
+    const char *variable = getenv("MUSTER_KEY");
+    bool is_variable = !key || (variable && !strcmp(key, variable)); /* a program may pass it on */
+    const char *key_from = is_variable ? "MUSTER_KEY" : "key";
     const char *server_from = server_key ? "server-key" : "MUSTER_SERVER_KEY";
     key = or_environment(key, "MUSTER_KEY");
     server_key = or_environment(server_key, "MUSTER_SERVER_KEY");
@@ -248,7 +281,8 @@ int curve_client_read(const char *key, const char *server_key, struct curve_clie
                       "(server-key) must be set together",
                       key ? "server-key" : "key", key ? key_from : server_from);
     char fault[512];
-    int error = curve_read(key, &ret->own, fault, sizeof fault);
+    int error = is_variable ? read_key_variable(key, &ret->own, fault, sizeof fault)
+                            : curve_read(key, &ret->own, fault, sizeof fault);
     if (error)
         refuse(error, why, why_size, "%s: %s", key_from, fault);
     else

@@ -36,6 +36,9 @@ int curve_parse(struct slice text, uint8_t ret[CURVE_KEY_BYTES]) MUSTER_MUSTCHEC
 /* Creates a new key pair. The name must be valid. MUSTER_EIO: this ZeroMQ was built without
  * CURVE. */
 int curve_make(const char *name, struct curve_identity *ret) MUSTER_MUSTCHECK;
+/* Whether a setting that should name a file may hold a key instead, even a damaged one. Such a
+ * value must not be printed, or put on a command line. */
+bool curve_may_be_key_text(const char *value);
 /* Writes a new secret key file with mode 0600, and syncs it. Returns MUSTER_EIO with `why`. */
 int curve_write(const char *path, const struct curve_identity *identity, char *why,
                 size_t why_size) MUSTER_MUSTCHECK;
@@ -46,9 +49,9 @@ int curve_read(const char *path, struct curve_identity *ret, char *why,
 
 /* Reads the settings of a client or worker: its secret key file, and the broker's public key as 64
  * hex digits, several of these separated by commas, or a file with one per line. NULL: those in
- * MUSTER_KEY and MUSTER_SERVER_KEY. *ret_given is false if there is neither; connections are then
- * not encrypted. Returns MUSTER_EINVAL or MUSTER_EIO with `why`; one without the other is an
- * error. */
+ * MUSTER_KEY, which may also hold the text of the file, and MUSTER_SERVER_KEY. *ret_given is false
+ * if there is neither; connections are then not encrypted. Returns MUSTER_EINVAL or MUSTER_EIO with
+ * `why`; one without the other is an error. */
 int curve_client_read(const char *key, const char *server_key, struct curve_client *ret,
                       bool *ret_given, char *why, size_t why_size) MUSTER_MUSTCHECK;
 

@@ -12,6 +12,7 @@
 #include "client/cli/up/data_dir.h"
 #include "client/cli/up/job_lines.h"
 #include "client/cli/up/waiting_jobs.h"
+#include "proto/conn/curve.h"
 
 #define WORDS_MAX (2 * OPTION_TEXTS_MAX + 20)
 
@@ -33,6 +34,14 @@ static void add_option(struct words *w, const char *name, const char *value)
 {
     if (value && asprintf(&w->list[w->count++], "--%s=%s", name, value) < 0)
         w->no_memory = true;
+}
+
+/* Every user can read a command line, so a part inherits a key's text in MUSTER_KEY instead. */
+static void add_keys(struct words *w, const struct cli *cli)
+{
+    if (cli->key && !curve_may_be_key_text(cli->key))
+        add_option(w, "key", cli->key);
+    add_option(w, "server-key", cli->server_key);
 }
 
 static bool is_configured(const struct up *up, enum section section, const char *key,
@@ -76,8 +85,7 @@ static void add_web_and_address(struct words *w, const struct up *up)
     (void)snprintf(fd, sizeof fd, "%d", up->listen_fd);
     if (up->listen_fd >= 0 && fcntl(up->listen_fd, F_SETFD, 0) == 0)
         add_option(w, "fd", fd);
-    add_option(w, "key", up->cli->key);
-    add_option(w, "server-key", up->cli->server_key);
+    add_keys(w, up->cli);
 }
 
 static void build_standby_args(struct words *w, const struct up *up)
@@ -144,8 +152,7 @@ static void add_muster_command(struct words *w, const struct up *up, const char 
     set_cli_broker_and_keys(up);
     add_word(w, "muster");
     add_option(w, "broker", up->cli->broker);
-    add_option(w, "key", up->cli->key);
-    add_option(w, "server-key", up->cli->server_key);
+    add_keys(w, up->cli);
     add_word(w, command);
 }
 
