@@ -46,7 +46,7 @@ void monitor_core_begin(struct monitor_core *m, uint64_t now_ms)
     m->wait_ms = soon ? 2 * m->wait_ms : MONITOR_ROUND_MS;
     if (m->wait_ms > MONITOR_ROUNDS_MS)
         m->wait_ms = MONITOR_ROUNDS_MS;
-    m->began_ms = m->heard_ms = now_ms;
+    m->began_ms = now_ms;
     m->next_ms = now_ms + m->wait_ms + rng_below(&m->rng, m->wait_ms / 5);
 }
 

@@ -5,11 +5,16 @@
 #include <stdio.h>
 
 #include "client/lib/client.h"
+#include "client/lib/reply.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 
 /* How long a broker counts as unready after it has said so: enough to try its other addresses and
  * come back. */
 #define UNREADY_MS 10000
+/* How long a client may need to get from a replaced broker to its successor. */
+#define SUCCESSOR_MS (CLIENT_RECONNECT_MS + CLIENT_GREET_MS)
 
 const char *brokers_endpoint_at(muster_client_t *handle, size_t index)
 {
@@ -77,6 +82,39 @@ int brokers_ask_one(muster_client_t *handle, size_t index, struct msg *request, 
         return error;
     return client_finish(
         c, call_ask(c, request, TO_ROUTE, index, client_deadline(timeout_ms), ret_reply));
+}
+
+/* Returns false at once if the route has only one address. */
+static bool await_welcome_at_any_address(muster_client_t *handle, size_t index, uint64_t until_ms)
+{
+    struct client *c;
+    if (client_enter_to_wait(handle, &c))
+        return false;
+    const struct route *r = &c->routes[index];
+    while (r->has_other_address && !r->connected && client_wait_until(c, until_ms))
+        continue;
+    bool welcomed = r->has_other_address && r->connected;
+    client_leave(c);
+    return welcomed;
+}
+
+void brokers_prefer_stats_of_successor(muster_client_t *handle, uint64_t until_ms,
+                                       muster_reply_t **reply)
+{
+    struct msg request = {.type = MSG_STATS};
+    muster_reply_t *newer = NULL;
+    size_t index = (*reply)->route;
+    if (field_bool(field_value(reply_body(*reply), "health"), "healthy", true))
+        return;
+    if (!await_welcome_at_any_address(handle, index, min_u64(until_ms, clock_ms() + SUCCESSOR_MS)))
+        return;
+    uint64_t now_ms = clock_ms();
+    if (now_ms >= until_ms || brokers_ask_one(handle, index, &request, until_ms - now_ms, &newer)) {
+        muster_reply_destroy(&newer);
+        return;
+    }
+    muster_reply_destroy(reply);
+    *reply = newer;
 }
 
 const char *brokers_next_absent(muster_client_t *handle, size_t *cursor, char *why, size_t why_size)

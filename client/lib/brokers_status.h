@@ -23,6 +23,11 @@ bool brokers_is_recently_unready(muster_client_t *handle, size_t index);
  * destroys *ret_reply, which may be NULL. */
 int brokers_ask_one(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
                     muster_reply_t **ret_reply);
+/* A broker that was replaced still answers STATS, but only its successor welcomes clients. So if
+ * *reply is unhealthy and its route has other addresses, this waits briefly for a WELCOME, and
+ * replaces *reply with new STATS. If none arrive by `until_ms`, *reply stays. */
+void brokers_prefer_stats_of_successor(muster_client_t *handle, uint64_t until_ms,
+                                       muster_reply_t **reply);
 
 /* Returns the endpoint of the next broker that is not connected or was left out of an answer, or
  * NULL after the last. `why` gets the reason, or "" if it is unknown. *cursor starts as 0. */

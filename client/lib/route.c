@@ -125,6 +125,7 @@ static void show_trouble(struct route *r)
                                                : 0;
     if (c->trouble)
         r->put_off[0] = '\0'; /* that was before */
+    r->has_other_address = c->addresses.count > 1;
     r->unready = r->put_off[0] != '\0';
     (void)snprintf(r->why, sizeof r->why, "%s", c->trouble ? c->why : r->put_off);
     client_unlock(r->client);

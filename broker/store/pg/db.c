@@ -111,7 +111,7 @@ static void report_if_unanswered(struct db *db, uint64_t moved_ms)
 {
     if (db->serving && db->part < SERVING_PARTS &&
         clock_ms() - moved_ms > answer_timeout_ms[db->part])
-        serving_set_problem(db->serving, db->part, "PostgreSQL does not answer");
+        serving_set_problem(db->serving, db->part, SERVING_TOO_SLOW);
 }
 
 /* poll() does not see data that TLS has decrypted but libpq has not read yet. So libpq reads even

@@ -144,6 +144,8 @@ static int ask_brokers(const struct cli *cli, json_t *health, uint64_t until_ms)
         const struct deadline fixed = {.until_ms = until_ms};
         int error =
             questions[i] ? question_collect_and_free(questions[i], fixed, &reply) : MUSTER_ENOMEM;
+        if (!error)
+            brokers_prefer_stats_of_successor(cli->client, until_ms, &reply);
         int status = add_broker(cli, health, endpoint, error, reply);
         worst = status > worst ? status : worst;
         muster_reply_destroy(&reply);

@@ -103,13 +103,22 @@ static int each_figure(const struct cli *cli, const char *prefix, const json_t *
     return widest;
 }
 
+static int fetch_stats(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
+{
+    uint64_t until_ms = client_until(timeout_ms);
+    int error = muster_stats(client, timeout_ms, ret_reply);
+    if (!error)
+        brokers_prefer_stats_of_successor(client, until_ms, ret_reply);
+    return error;
+}
+
 static int run_stats(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
     (void)args;
     (void)count;
     json_t *tree;
-    int status = ask(cli, muster_stats, true, &tree);
+    int status = ask(cli, fetch_stats, true, &tree);
     if (tree) {
         (void)json_object_del(tree, "topic"); /* it belongs to the event with the same figures */
         (void)each_figure(cli, "", tree, each_figure(cli, "", tree, 0, false), true);

@@ -69,6 +69,7 @@ static int open_feed(struct monitor *m)
                          "invalid feed endpoint \"%s\": use tcp://HOST:PORT or ipc://PATH",
                          m->endpoint);
     connect_feed(m);
+    m->core.heard_ms = clock_ms();
     return 0;
 }
 
@@ -210,11 +211,11 @@ static bool on_message(void *user, struct slice topic, const struct msg *message
 /* ---- the loop ---- */
 
 /* The feed is silent. When the frontend answers, connects to the feed again, which may have
- * moved. */
+ * moved. STATS would not do as the question, since a replaced broker still answers it. */
 static int look_for_broker(struct monitor *m)
 {
     muster_reply_t *reply;
-    int error = muster_stats(m->cli->client, PING_MS, &reply);
+    int error = muster_queues(m->cli->client, PING_MS, &reply);
     muster_reply_destroy(&reply);
     if (error)
         return 0;
@@ -235,7 +236,8 @@ static int turn(struct monitor *m)
     if (inflow_is_arriving(&m->conn.inflow, now))
         m->core.heard_ms = now;
     m->turn_ms = now;
-    if (monitor_core_silent(&m->core, now))
+    /* If the feed cannot be reached, tell_trouble() has already said so. */
+    if (monitor_core_silent(&m->core, now) && m->told == CONN_NO_ERROR)
         event_text_gap(m->cli, SLICE_EMPTY, 0, "the broker is not responding; waiting");
     if (m->core.away)
         return look_for_broker(m);

@@ -76,6 +76,7 @@ static void subscribe_watch(struct broker_feed *l, struct feed_watch *w, uint64_
     for (size_t i = 0; i < w->topics.count; i++)
         feed_subscribe(&l->conn, w->topics.words[i]);
     w->parts[l->index].sync_topic[0] = '\0';
+    w->parts[l->index].core.heard_ms = now_ms;
     begin_sync_round(l, w, now_ms);
 }
 

@@ -7,7 +7,7 @@ muster_integration(key_args_sql pair pair_health postgres postgres_away postgres
                    older_standby pair_keys sql_expiry)
 if(MUSTER_WEB)
   muster_integration(option_rules postgres_web sql_cleanups sql_lifetime standby_guide)
-  muster_integration(postgres_no_room)
+  muster_integration(postgres_no_room replaced_broker)
 endif()
 muster_integration(postgres_memory standby_start wrong_store)
 muster_integration(fence fence_released hung_broker random_stalls slow_storage)
