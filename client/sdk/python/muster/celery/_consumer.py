@@ -16,7 +16,7 @@ from ._autoscale import ShrinkGuard
 from ._control import worker_name
 from ._dispatcher import Dispatcher
 from ._hello import QUEUES_MAX, TASKS_MAX, build_hello
-from ._link import Link
+from ._link import DRAINING, Link
 from ._open_jobs import OpenJobs
 from ._pool import PoolHooks
 from ._signals import ShutdownSignals
@@ -181,8 +181,12 @@ class MusterStep(bootsteps.StartStopStep):
         lines = self._link.receive()
         if lines is None:
             self._on_channel_closed()
-        else:
-            self._dispatcher.on_lines(lines)
+            return
+
+        self._dispatcher.on_lines(lines)
+        if DRAINING in lines and not self._link.has_child:  # a deploy sends Celery no signal
+            self._stop_embedded_beat()
+            self._signals.announce_shutdown(self._consumer.hostname)
 
     def _on_channel_closed(self) -> None:
         self._stop_reading()
@@ -199,7 +203,15 @@ class MusterStep(bootsteps.StartStopStep):
 
     # ---- the shutdown ----
 
+    def _stop_embedded_beat(self) -> None:
+        """The worker that replaces this one has a beat of its own."""
+        beat = getattr(self._consumer.controller, "beat", None)
+        if beat:
+            beat.stop()
+
     def _on_shutdown_signal(self) -> None:
+        if not self._link.has_child:
+            self._stop_embedded_beat()
         self._drain()
         self._run_handler_when_accepted()
 

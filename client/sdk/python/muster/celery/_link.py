@@ -11,6 +11,7 @@ from ..cli import find_program
 from ._publish import LONGEST_RUN
 from ._run import REPORT_MAX
 
+DRAINING = {"draining": True}
 _ECHO_TIMEOUT = 5  # seconds
 
 
@@ -68,7 +69,7 @@ class Link:
     def receive(self) -> list[Line] | None:
         """Reads once. Returns None if the channel has closed."""
         lines = self.channel.receive()
-        if lines and {"draining": True} in lines:
+        if lines and DRAINING in lines:
             self._is_draining = True
         return lines
 

@@ -11,7 +11,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from celery import signals
 from celery.concurrency import solo
+from celery.worker import state
 
 from ._pool import is_prefork
 
@@ -27,6 +29,10 @@ def _can_defer(handler_name: str, pool: Any) -> bool:
     return not isinstance(pool, solo.TaskPool)
 
 
+def _stop_without_announcing(*_: Any) -> None:
+    state.should_stop = 0  # Celery's exit status
+
+
 class ShutdownSignals:
     """Wakes the loop when the first signal arrives. Later signals go straight to Celery."""
 
@@ -34,6 +40,8 @@ class ShutdownSignals:
         self._reader, self._writer = socket.socketpair()
         self._pid = os.getpid()
         self._deferred: Callable[[], None] | None = None
+        self._got_signal = False
+        self._has_announced = False
         self.defers_warm_shutdown = False
         self.is_watched = False  # whether the loop would notice a signal
 
@@ -55,17 +63,32 @@ class ShutdownSignals:
         if self._deferred:
             self._deferred()
 
+    def announce_shutdown(self, hostname: str) -> None:
+        """Sends worker_shutting_down as SIGTERM would, unless a real signal does so.
+
+        Raising SIGTERM would not do, since REMAP_SIGTERM can turn it into a cold shutdown.
+        """
+        if not self._got_signal:
+            self._has_announced = True
+            signals.worker_shutting_down.send(
+                sender=hostname, sig="SIGTERM", how="Warm", exitcode=0)
+
     def close(self) -> None:
         self.is_watched = False
         self._reader.close()
         self._writer.close()
 
     def _on_signal(self, handler: Callable[..., None], can_defer: bool, *arguments: Any) -> None:
+        self._got_signal = True
+        is_warm = handler.__name__ == _WARM
+        if self._has_announced and is_warm and arguments[0] == signal.SIGTERM:
+            handler = _stop_without_announcing
+
         if self.is_watched and os.getpid() == self._pid:
             self.is_watched = False
             self._writer.send(b"!")
             if can_defer:
                 self._deferred = partial(handler, *arguments)
-                self.defers_warm_shutdown = handler.__name__ == _WARM
+                self.defers_warm_shutdown = is_warm
                 return
         handler(*arguments)
