@@ -3,5 +3,5 @@ foreach(folder lib process exec serve app)
   add_subdirectory(${folder})
 endforeach()
 
-add_executable(muster-worker config.c drain_status.c handlers.c main.c options.c)
+add_executable(muster-worker config.c drain_status.c handlers.c main.c options.c working_dir.c)
 target_link_libraries(muster-worker PRIVATE muster_exec muster_settings)

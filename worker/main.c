@@ -21,6 +21,7 @@
 #include "worker/lib/worker.h"
 #include "worker/options.h"
 #include "worker/process/pipes.h"
+#include "worker/working_dir.h"
 
 #define STATUS_ERROR 1
 #define LEAVE_MS     2000u /* time for processes of --serve to end when there are no more jobs */
@@ -164,11 +165,13 @@ static void ignore_signals(void)
 static void on_reload(void *user)
 {
     struct runners *r = user;
+    char note[500];
 
+    working_dir_describe(note, sizeof note);
     if (r->app)
-        app_reload_processes(r->app);
+        app_reload_processes(r->app, note);
     else
-        handlers_reload(&r->handlers, &r->host);
+        handlers_reload(&r->handlers, &r->host, note);
 }
 
 /* ---- commands ---- */
@@ -297,6 +300,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
         .drain_ms_given = config->drain_ms_given,
         .stop_ms = config->stop_ms,
         .stop_ms_given = config->stop_ms_given,
+        .boot_ms = config->boot_ms,
     };
     int err = app_new(&options, &r->app, why, why_size);
 
@@ -372,6 +376,8 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     int err;
 
     signal(SIGPIPE, SIG_IGN);
+    if (!getenv(UNDER_UP_VARIABLE))
+        working_dir_log_unapplied_sections();
     if (config->key)
         prctl(PR_SET_DUMPABLE, 0); /* the secret key must not get into core dumps */
     err = muster_worker_new(&options, &worker, why, sizeof why);
@@ -388,7 +394,7 @@ static int run(const struct config *config, const struct supervisor *supervisor)
         supervisor_end(supervisor); /* does not wait for commands that cannot be ended */
     if (runners.app && !err)
         await_stop_hooks(runners.app);
-    if (runners.app && app_parent_wrote_bad_line(runners.app))
+    if (runners.app && app_has_failed(runners.app))
         err = MUSTER_EPROTO;
     muster_worker_destroy(&worker);
     handlers_fini(&runners.handlers, err || got_second_signal() ? 0 : LEAVE_MS);

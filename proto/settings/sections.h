@@ -5,6 +5,8 @@
 
 #include "proto/settings/yaml/yaml_tree.h"
 
+#define CONFIG_FILE_NAME "muster.yaml"
+
 enum section {
     SECTION_BROKER,
     SECTION_WEB,

@@ -168,6 +168,7 @@ static void app_begin_draining(struct pool *pool)
 
     a->now_us = clock_us();
     a->draining = a->pending = true;
+    a->boot_deadline_us = NEVER;
     LIST_FOREACH_SAFE (it, &a->waiting)
         run_release_unstarted(a, run_at(it));
     LIST_FOREACH (it, &a->processes) {
@@ -176,13 +177,13 @@ static void app_begin_draining(struct pool *pool)
     }
 }
 
-void app_reload_processes(struct app *a)
+void app_reload_processes(struct app *a, const char *directory_note)
 {
     if (!a->options.command) {
         command_log(&a->command, false, ": SIGHUP has no effect; restart the application");
         return;
     }
-    command_log(&a->command, false, ": reloading");
+    command_log(&a->command, false, ": reloading; %s", directory_note);
     a->now_us = clock_us();
     a->start_us = 0;
     a->failures = 0;
@@ -244,6 +245,7 @@ static void app_free(struct pool *pool)
     app_hello_fini(&a->hello);
     idmap_fini(&a->runs);
     idmap_fini(&a->suspects);
+    idmap_fini(&a->killed_once);
     buf_fini(&a->scratch);
     close_fd(&a->listener);
     close_fd(&a->pool.fd);
@@ -294,7 +296,9 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
     a->command.text = options->command ? options->command : a->address;
     a->listener = -1;
     a->memory_us = options->max_memory ? 0 : NEVER;
-    a->deadline_us = a->resume_us = NEVER;
+    a->deadline_us = a->resume_us = a->boot_deadline_us = NEVER;
+    if (options->command && options->boot_ms)
+        a->boot_deadline_us = clock_us() + options->boot_ms * 1000;
     a->queue_end = &a->queue;
     a->done_end = &a->done;
     a->value_max = CHECKPOINT_MAX_BYTES;
@@ -302,6 +306,7 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
     list_init(&a->waiting);
     idmap_init(&a->runs);
     idmap_init(&a->suspects);
+    idmap_init(&a->killed_once);
     buf_init(&a->scratch, SCRATCH_MAX);
     err = a->pool.fd < 0 ? MUSTER_EIO : handle_new(HANDLE_RUN, NULL, &a->handle);
     if (!err && options->command)
@@ -321,6 +326,11 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
 struct pool *app_pool(struct app *a)
 {
     return &a->pool;
+}
+
+bool app_has_failed(const struct app *a)
+{
+    return a->boot_failed || (a->parent && a->parent->cause == CAUSE_BAD_LINE);
 }
 
 const char *app_listen_address(const struct app *a)

@@ -28,6 +28,7 @@ struct app_options {
     bool drain_ms_given; /* it is not the default, so a hello cannot replace it */
     uint64_t stop_ms;    /* how long a process may take to exit once it is told to stop */
     bool stop_ms_given;
+    uint64_t boot_ms; /* how long the command may take to send its first hello; 0: it is retried */
 };
 
 struct app;
@@ -38,10 +39,12 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
 struct pool *app_pool(struct app *a);
 /* Returns "tcp://HOST:PORT" with --app-listen, otherwise "". */
 const char *app_listen_address(const struct app *a);
-/* With --app-fd: whether the worker has ended because of an invalid line. */
-bool app_parent_wrote_bad_line(const struct app *a);
-/* Replaces the processes with new ones, which take jobs even if the worker was quiet. */
-void app_reload_processes(struct app *a);
+/* Whether the application has ended the worker: it did not boot, or it is the parent and wrote an
+ * invalid line. */
+bool app_has_failed(const struct app *a);
+/* Replaces the processes with new ones, which take jobs even if the worker was quiet. The note is
+ * added to the line in the log. */
+void app_reload_processes(struct app *a, const char *directory_note);
 /* Returns how long a process may take to exit after its channel was closed. */
 uint64_t app_stop_ms(const struct app *a);
 /* Closes the channels, and gives the processes app_stop_ms() to exit by themselves. Call this after

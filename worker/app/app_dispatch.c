@@ -14,6 +14,11 @@ static bool serves_ordinary_jobs(const struct app_process *p)
            !p->frozen && !p->app->paused && !p->quiet;
 }
 
+static bool suspects_need_extra_processes(const struct app *a)
+{
+    return suspects_max_extra_processes(a) > 0;
+}
+
 /* Whether suspects are waiting for a shared process to become empty. They have to where no extra
  * processes can be started for them. */
 static bool suspects_need_empty_process(const struct app *a)
@@ -92,10 +97,10 @@ static void dispatch_suspects(struct app *a)
 }
 
 /* Whether a process has crashed and no other is ready yet. Ordinary jobs go back to the broker
- * meanwhile, because they would overtake the suspects if they waited here. */
+ * meanwhile, because they would overtake the interrupted jobs if they waited here. */
 static bool is_recovering_from_crash(const struct app *a)
 {
-    return a->suspects.count && !dispatch_capacity(a);
+    return (a->suspects.count || a->killed_once.count) && !dispatch_capacity(a);
 }
 
 /* Returns the most jobs that a process with this suspect may run, or 0 for an ordinary job. */

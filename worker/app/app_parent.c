@@ -60,8 +60,3 @@ void parent_on_channel_closed(struct app *a)
     else if (p->cause == CAUSE_BAD_LINE)
         command_log(&a->command, true, ": the application %s", p->why);
 }
-
-bool app_parent_wrote_bad_line(const struct app *a)
-{
-    return a->parent && a->parent->cause == CAUSE_BAD_LINE;
-}

@@ -19,14 +19,12 @@
 #define DELAY_MAX_US     (30 * SECOND_US)
 #define MEMORY_CHECK_US  (SECOND_US / 4)
 #define REFUSAL_LOG_US   (10 * SECOND_US)
-/* The most extra processes, unless --processes is higher. Each halving of a group of suspects can
- * keep one busy. */
-#define EXTRAS_MAX    4u
-#define UNGREETED_MAX 16u /* connections without a hello */
+#define UNGREETED_MAX    16u /* connections without a hello */
 
 struct process_counts {
     uint32_t starting, serving, outdated; /* outdated ones are also serving */
     uint32_t extras, idle_extras;         /* extra processes count only here */
+    uint32_t crashing; /* they have closed their channels, but their exit status is not known yet */
     uint32_t shutting_down; /* their replacements wait, since they may need the same ports */
 };
 
@@ -38,6 +36,8 @@ static struct process_counts count_processes_by_state(const struct app *a)
         const struct app_process *p = process_at(it);
         if (p->shutting_down && !p->extra && !p->outdated)
             c.shutting_down++;
+        if (p->stage == APP_ENDING && p->cause == CAUSE_ITSELF)
+            c.crashing++;
         if (p->stage > APP_SERVING)
             continue;
         if (p->outdated)
@@ -124,7 +124,7 @@ static void on_hello(struct app_process *p, struct slice line)
         withdraw_on_first_hello(p, &hello);
     p->stage = APP_SERVING;
     channel_mark_greeted_close_listener(p);
-    p->due_us = NEVER;
+    p->due_us = a->boot_deadline_us = NEVER;
     p->hello_hash = hello.hash;
     p->signals = hello.signals;
     a->load_us = a->now_us - p->started_us;
@@ -179,9 +179,21 @@ static const char *describe_fallback(const struct app *a)
     return "retrying; its jobs stay queued";
 }
 
+/* Ends the worker, so that a broken release fails its deploy. */
+static void fail_boot(struct app *a, const char *why)
+{
+    command_log(&a->command, true, " cannot be started: %s; exiting, because boot-timeout is set",
+                why);
+    a->boot_deadline_us = NEVER;
+    a->boot_failed = a->broken = true;
+    a->offer.stage = OFFER_DRAINING;
+}
+
 static void on_start_failed(struct app *a, const char *why)
 {
     delay_next_start(a, RETRY_US);
+    if (a->boot_deadline_us != NEVER)
+        fail_boot(a, why);
     if (!a->broken)
         command_log(&a->command, true, " cannot be started: %s; %s", why, describe_fallback(a));
     a->broken = true;
@@ -197,7 +209,9 @@ static void on_exit_before_hello(const struct app_process *p)
     struct app *a = p->app;
     char why[MESSAGE_MAX_BYTES];
 
-    if (a->options.command) {
+    if (p->extra && a->room == ROOM_FOR_NONE) {
+        command_log(&a->command, true, ": an extra process %s while it was starting", p->why);
+    } else if (a->options.command) {
         snprintf(why, sizeof why, "it %s%s", p->why,
                  p->cause == CAUSE_ITSELF ? " before it sent its hello message" : "");
         if (p->has_status && WIFEXITED(p->end.status))
@@ -228,6 +242,7 @@ static void remove_ended_process(struct app_process *p)
 
     if (p->had_job || (p->greeted && a->now_us - p->started_us >= STEADY_US))
         a->failures = 0;
+    suspects_update_room(p);
     if (p->cause != CAUSE_UNNEEDED && !p->greeted) {
         on_exit_before_hello(p);
     } else if (p->cause != CAUSE_UNNEEDED) {
@@ -365,8 +380,10 @@ static bool needs_another_process(const struct app *a, bool *ret_extra)
         return false;
     c = count_processes_by_state(a);
     *ret_extra = c.starting + c.serving + c.shutting_down - (a->broken ? 0 : c.outdated) >= wanted;
-    return !*ret_extra || (suspects_need_extra_processes(a) && a->waiting_count && !c.idle_extras &&
-                           c.extras < (wanted > EXTRAS_MAX ? wanted : EXTRAS_MAX));
+    if (*ret_extra)
+        return a->waiting_count && !c.idle_extras && c.extras < suspects_max_extra_processes(a);
+    /* A replacement may need the memory of an extra process. The exit status decides that. */
+    return (a->room != ROOM_FOR_NONE && !c.crashing) || !suspects_have_extra_process(a);
 }
 
 bool processes_can_serve_suspects_soon(const struct app *a)
@@ -432,6 +449,8 @@ static void maintain_process(struct app_process *p)
         on_hello_timeout(p);
     if (p->stage == APP_SERVING && p->extra && !p->run_count && !a->waiting_count)
         process_retire(p);
+    if (p->extra && a->room == ROOM_FOR_NONE)
+        process_retire(p);
     if (p->quiet && !a->quiet)
         process_retire(p);
     if (p->stage == APP_DRAINING && a->now_us >= p->due_us)
@@ -454,6 +473,8 @@ void processes_maintain(struct app *a)
 {
     bool memory_is_due = a->now_us >= a->memory_us;
 
+    if (a->now_us >= a->boot_deadline_us)
+        fail_boot(a, "it did not send its hello message in time");
     if (memory_is_due)
         a->memory_us = a->now_us + MEMORY_CHECK_US;
     LIST_FOREACH (it, &a->processes) {
@@ -471,5 +492,5 @@ uint64_t processes_next_due_us(const struct app *a)
 
     LIST_FOREACH (it, &a->processes)
         due = min_u64(due, process_at(it)->due_us);
-    return min_u64(due, a->resume_us);
+    return min_u64(due, min_u64(a->resume_us, a->boot_deadline_us));
 }

@@ -1,8 +1,4 @@
-/* app_run.c: a job in a process: its line, its reports, stopping it, and its outcome.
- *
- * If a process ends with jobs, nobody knows which of them was the cause. They all go back to the
- * broker, and are remembered as suspects. When they come again, they run apart from other jobs, in
- * groups of half their number, and so on until one of them ends a process alone. */
+/* app_run.c: a job in a process: its line, its reports, stopping it, and its outcome. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,12 +19,10 @@
  * time, since most platforms kill it 5 s after its default drain timeout. */
 #define CLEANUP_US       (2 * SECOND_US)
 #define DRAIN_CLEANUP_US SECOND_US
-/* The suspects need a limit, because those that other workers run are never removed. */
-#define SUSPECTS_MAX   (2 * SLOTS_MAX)
-#define OTHERS_NAMED   3u
-#define OTHERS_BYTES   640u
-#define RESULT_WAS_CUT "muster: the result was cut, since it exceeds the broker's max-payload\n"
-#define KEEP_BYTES     262144u
+#define OTHERS_NAMED     3u
+#define OTHERS_BYTES     640u
+#define RESULT_WAS_CUT   "muster: the result was cut, since it exceeds the broker's max-payload\n"
+#define KEEP_BYTES       262144u
 
 /* Lets the muster_run_* functions refer to this job, until run_leave(). */
 static muster_run_t *set_current_run(const struct app_run *r)
@@ -466,8 +460,7 @@ static void apply_report_or_outcome(struct app_run *r, const struct serve_answer
         r->job->note->handled = true;
     if (answer->requeue && job_note(r->job))
         r->job->note->requeue = true;
-    if (a->suspects.count)
-        idmap_remove(&a->suspects, r->job->id);
+    suspects_forget(a, r->job);
     finish_run(a, r);
 }
 
@@ -497,15 +490,6 @@ struct process_request runs_on_line(struct app_process *p, struct slice line)
 }
 
 /* ---- the process has ended ---- */
-
-static void remember_job_as_suspect(struct app *a, const struct job *job, uintptr_t group_size)
-{
-    if (a->suspects.count >= SUSPECTS_MAX) {
-        idmap_fini(&a->suspects);
-        idmap_init(&a->suspects);
-    }
-    (void)idmap_put(&a->suspects, job->id, (void *)group_size);
-}
 
 /* If the process has marked its only job as started, it has left something else unread: a ping. */
 static bool is_sole_job_unread(const struct app_process *p)
@@ -562,12 +546,10 @@ static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run,
 void runs_finish_after_process_exit(struct app_process *p)
 {
     bool culprit = p->run_count == 1 && did_sole_job_end_process(p);
-    uint32_t half = (p->run_count + 1) / 2;
 
+    suspects_add_jobs_of(p, culprit);
     LIST_FOREACH_SAFE (it, &p->runs) {
         struct app_run *r = run_at(it);
-        remember_job_as_suspect(p->app, r->job,
-                                atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
         set_outcome_after_process_exit(r, set_current_run(r), culprit);
         finish_run(p->app, r);
     }

@@ -1,7 +1,7 @@
 /* app_state.h: the types and functions that the files of this folder share. Each file calls only
  * those after it in this list: app.c, app_unresponsive.c, app_dispatch.c, app_processes.c,
- * app_withdraw.c, app_signals.c, app_parent.c, app_run.c, app_tokens.c, app_channel.c. Times are
- * monotonic microseconds. */
+ * app_withdraw.c, app_signals.c, app_parent.c, app_run.c, app_suspects.c, app_tokens.c,
+ * app_channel.c. Times are monotonic microseconds. */
 #ifndef WORKER_APP_APP_STATE_H
 #define WORKER_APP_APP_STATE_H
 
@@ -40,6 +40,13 @@ enum app_quiet {
     QUIET_NO,
     QUIET_BY_PROCESS, /* lasts until a quiet process gets SIGTERM or crashes, or until a reload */
     QUIET_BY_WORKER   /* lasts until a reload */
+};
+
+/* How many extra processes seem to fit into memory, judging by the latest crashes. */
+enum app_room {
+    ROOM_FOR_ALL,
+    ROOM_FOR_ONE, /* after a SIGKILL that the worker did not send */
+    ROOM_FOR_NONE /* an extra process seems to have caused such a kill */
 };
 
 struct app_process {
@@ -135,13 +142,15 @@ struct app {
     struct app_process *parent; /* the only process of --app-fd; otherwise NULL */
     bool paused;                /* the parent has asked for 0 slots */
 
-    struct list processes; /* oldest first */
-    uint64_t start_us;     /* no process is started before this */
-    uint64_t load_us;      /* how long the last process took to say hello */
-    uint32_t failures;     /* consecutive processes that ended early */
-    bool broken;           /* the last start failed, and this was logged */
-    uint64_t memory_us;    /* when to check the memory of the processes */
-    int listener;          /* -1: none */
+    struct list processes;     /* oldest first */
+    uint64_t start_us;         /* no process is started before this */
+    uint64_t load_us;          /* how long the last process took to say hello */
+    uint32_t failures;         /* consecutive processes that ended early */
+    bool broken;               /* the last start failed, and this was logged */
+    uint64_t boot_deadline_us; /* for --boot-timeout; NEVER without it, or once it is decided */
+    bool boot_failed;
+    uint64_t memory_us; /* when to check the memory of the processes */
+    int listener;       /* -1: none */
     uint32_t listener_events;
     uint64_t refusal_us; /* no refused connection is logged before this */
     char address[300];
@@ -152,7 +161,9 @@ struct app {
     struct idmap runs;              /* the runs in processes, by job ID and run */
     uint64_t deadline_us;           /* no run has a deadline before this */
     struct idmap suspects;          /* jobs that may have ended a process: ID -> group size */
-    struct list waiting;            /* the runs of suspects that wait for a process */
+    struct idmap killed_once;       /* the set of jobs that a SIGKILL has interrupted */
+    enum app_room room;
+    struct list waiting; /* the runs of suspects that wait for a process */
     uint32_t waiting_count;
     struct job *done, **done_end;
     struct report *reports;
@@ -259,6 +270,19 @@ bool token_withdraw(struct app_run *r, const char *token);
 /* Handles the answer for a withdrawn job. Returns false if no such job has this token. */
 bool token_forget_withdrawn(struct app_process *p, struct slice token);
 
+/* ---- app_suspects.c: what the worker learns from a crash ---- */
+
+/* Remembers the jobs of a process that has ended. `has_culprit`: its only job is blamed. */
+void suspects_add_jobs_of(const struct app_process *p, bool has_culprit);
+/* Clears a job that its process has answered. */
+void suspects_forget(struct app *a, const struct job *job);
+/* Updates `room` for a process that has ended. Call this while it still has its runs. */
+void suspects_update_room(const struct app_process *p);
+/* Whether an extra process exists, even if it is starting or ending. */
+bool suspects_have_extra_process(const struct app *a);
+/* How many extra processes may run now. If none may, suspects run in an empty main process. */
+uint32_t suspects_max_extra_processes(const struct app *a);
+
 /* ---- app_run.c: a job from its line to its outcome ---- */
 
 /* Adds the job to the finished ones, which the session collects. A job without an outcome is
@@ -355,12 +379,5 @@ uint64_t unresponsive_next_due_us(const struct app *a);
 void dispatch_jobs(struct app *a);
 /* Returns how many jobs the processes can hold now. */
 uint32_t dispatch_capacity(const struct app *a);
-
-/* Whether suspects need processes that are started for them. An application with rerun_alone was
- * not written for muster, so it may be unable to run twice on one host. */
-static inline bool suspects_need_extra_processes(const struct app *a)
-{
-    return a->options.command && a->slots > 1 && !(a->broken && a->hello.rerun_alone);
-}
 
 #endif

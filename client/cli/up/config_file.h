@@ -6,8 +6,6 @@
 #include "client/cli/cli.h"
 #include "proto/settings/sections.h"
 
-#define CONFIG_FILE_NAME "muster.yaml"
-
 struct config_file {
     const char *path; /* borrowed */
     bool required;    /* the file must exist */

@@ -18,6 +18,9 @@ PATIENCE = 30.0  # seconds that a program with sanitizers may need on a busy mac
 SANITIZER = re.compile(r"(ERROR|SUMMARY): \w+Sanitizer|runtime error:|Assertion .* failed")
 PR_SET_PDEATHSIG = 1
 GIVEN_PORTS = pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range")
+# For a crash that is not SIGKILL, which a worker takes for a lack of memory. Neither Python nor
+# Ruby handles this signal, and it leaves no core file.
+CRASH_SIGNAL = signal.SIGPROF
 LIBC = ctypes.CDLL(None)
 
 

@@ -6,7 +6,7 @@ import signal
 import socket
 
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import CRASH_SIGNAL, wait_for
 from lib.sidekiq import APPLICATIONS, SidekiqCase
 
 FLAGS = ["-r", APPLICATIONS / "crashing.rb"]
@@ -24,7 +24,7 @@ class Crashes(SidekiqCase):
     def kill_under_a_job(self) -> int:
         """Returns the ID of the extra process in which the job runs again."""
         self.push("Bystander.perform_async('mail')")
-        os.kill(self.await_notes("start")[0][1], signal.SIGKILL)
+        os.kill(self.await_notes("start")[0][1], CRASH_SIGNAL)
         return self.await_notes("start", 2)[1][1]
 
     def await_main_process(self, startups: int, extra: int) -> int:
@@ -57,7 +57,7 @@ class Crashes(SidekiqCase):
         self.write_file("sidekiq_alive.rb", LIVENESS_GEM)
         worker = self.start_on_muster("-r", "./sidekiq_alive.rb", PROBES="1")
         extra = self.kill_under_a_job()
-        os.kill(self.await_main_process(3, extra), signal.SIGKILL)
+        os.kill(self.await_main_process(3, extra), CRASH_SIGNAL)
         replacement = self.await_main_process(4, extra)
         self.assert_ports_belong_to(replacement)
         self.write_file("finish", "")
@@ -72,6 +72,17 @@ class Crashes(SidekiqCase):
         self.assertEqual(worker.stop(), 0)
         self.assertEqual(self.notes("unregister"), [[]])
         self.assertEqual(list(self.folder.glob("*.alive")), [])
+
+    def test_an_extra_process_that_makes_room_leaves_the_probes_alone(self):
+        self.use_sidekiq()
+        self.write_file("sidekiq_alive.rb", LIVENESS_GEM)
+        self.start_on_muster("-r", "./sidekiq_alive.rb", PROBES="1")
+        extra = self.kill_under_a_job()
+        os.kill(self.await_main_process(3, extra), signal.SIGKILL)
+        self.assert_ports_belong_to(self.await_main_process(4, extra))
+        self.assertFalse(os.path.exists(f"/proc/{extra}"))
+        self.assertEqual((self.notes("quiet"), self.notes("unregister")), ([[extra]], []))
+        self.assertEqual(len(list(self.folder.glob("*.alive"))), 3)
 
     def test_a_job_in_an_extra_process_is_told_of_a_shutdown(self):
         self.use_sidekiq(newer=False)

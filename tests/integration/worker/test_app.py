@@ -9,7 +9,7 @@ import socket
 
 from lib.cluster import HANDLERS, SMALL_PAYLOAD, WORKER_READY, Case
 from lib.main import main
-from lib.programs import bin_folder, marked, wait_for
+from lib.programs import CRASH_SIGNAL, bin_folder, marked, wait_for
 
 PYTHON = ["/usr/bin/python3", "-IS", str(HANDLERS / "app.py")]
 # `exit` keeps a shell as the parent.
@@ -213,7 +213,7 @@ class Queues(App):
                                        hello={"slots": 1, "queues": ["x", "y"]})
         killed, kept = (int(words[1]) for words in self.wait_handled("start", count=2))
         self.write_hello_file(slots=1, queues=["y", "x"])
-        os.kill(killed, signal.SIGKILL)
+        os.kill(killed, CRASH_SIGNAL)
         self.wait_handled("start", count=3)
         for _ in range(2):
             self.submit_and_wait_for_start("--queue=x", gate="both")
@@ -310,7 +310,7 @@ class Trouble(App):
         others = [self.submit_and_wait_for_start("--max-attempts=1", gate="gate")[0]]
         culprit = self.submit_with_args("--max-attempts=2", "--backoff=fixed:1ms", crash=True)
         self.assertEqual(self.wait_parked_error(culprit),
-                         ("process_died", "its process ended (exit status 137); "
+                         ("process_died", "its process ended (exit status 155); "
                                           "check the worker's output for the cause"))
         self.assertEqual(len(self.wait_handled("job", culprit)), 3)
         self.assertEqual(len(self.wait_handled("job", others[0], count=2)), 2)
@@ -320,14 +320,14 @@ class Trouble(App):
         wait_for(lambda: sum(command.startswith(PYTHON[0])
                              for _, command in marked(self.cluster.marker)) == 1, "one process")
 
-    def test_jobs_of_a_killed_process_run_again_at_once(self):
-        """The jobs of a killed process run again in two halves, and before jobs that came later."""
+    def test_jobs_of_a_crashed_process_run_again_at_once(self):
+        """The jobs of a crashed process run again in two halves, before jobs that came later."""
         self.start_app_worker("--slots=6")
         jobs = [self.submit_and_wait_for_start("--max-attempts=1", gate=f"gate{i}")[0]
                 for i in range(6)]
         later = self.submit_with_args(gate="gate")
         self.write_hello_file(gate="hello")
-        os.kill(int(self.wait_handled("job")[0][2]), signal.SIGKILL)
+        os.kill(int(self.wait_handled("job")[0][2]), CRASH_SIGNAL)
         wait_for(lambda: all(self.show(job)["attempts"] for job in jobs), "they are given back")
         self.wait_state(later, "ready")
         self.cluster.open_gate("hello")
@@ -339,7 +339,7 @@ class Trouble(App):
             self.cluster.open_gate(f"gate{jobs.index(job)}")
         self.assert_completed_without_failures(*ended)
         # It is as if the finished jobs had left something behind that kills the process.
-        os.kill(pids[last], signal.SIGKILL)
+        os.kill(pids[last], CRASH_SIGNAL)
         self.wait_handled("job", last, count=3)
         for gate in ("", *range(6)):
             self.cluster.open_gate(f"gate{gate}")
@@ -349,7 +349,7 @@ class Trouble(App):
         self.start_app_worker()
         job, pid = self.submit_and_wait_for_start(gate="gate")
         self.write_hello_file(load_s=10.5)
-        os.kill(pid, signal.SIGKILL)
+        os.kill(pid, CRASH_SIGNAL)
         self.wait_handled("start", count=3)  # its replacement, and then one for the job
         self.cluster.open_gate("gate")
         self.assert_completed_without_failures(job)
@@ -359,7 +359,7 @@ class Trouble(App):
         self.start_app_worker()
         job, pid = self.submit_and_wait_for_start(gate="gate")
         self.write_hello_file("a syntax error")
-        os.kill(pid, signal.SIGKILL)
+        os.kill(pid, CRASH_SIGNAL)
         wait_for(lambda: self.json("workers")[0]["kinds"] == [], "the worker has no kinds")
         later = self.submit_with_args()
         self.assertEqual(self.show(later)["waits"]["reason"], "no_worker")

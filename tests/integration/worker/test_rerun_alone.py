@@ -1,10 +1,9 @@
 """Tests "rerun_alone" in the hello: a crash makes a job without retries start only once more."""
 import os
 import shlex
-import signal
 
 from lib.main import main
-from lib.programs import let_time_pass
+from lib.programs import CRASH_SIGNAL, let_time_pass
 from worker.test_app import PYTHON, App
 
 HELLO = {"rerun_alone": True}
@@ -55,7 +54,7 @@ class RerunAlone(App):
         self.muster("workers", "drain", "first")
         self.start_app_worker(hello={**HELLO, "load_s": load_s})
         self.write_hello_file(**HELLO, **next_hello)
-        os.kill(pid, signal.SIGKILL)
+        os.kill(pid, CRASH_SIGNAL)
         self.wait_handled("start", count=3)
         return job
 
@@ -86,7 +85,7 @@ class RerunAlone(App):
         first = self.start_app_worker("--name=first", hello=HELLO)
         jobs = self.start_bystanders(2)
         self.muster("workers", "drain", "first")
-        os.kill(int(self.wait_handled("job")[0][2]), signal.SIGKILL)
+        os.kill(int(self.wait_handled("job")[0][2]), CRASH_SIGNAL)
         for job in jobs:
             self.wait_state(job, "ready")
         first.stop()
@@ -98,7 +97,7 @@ class RerunAlone(App):
     def test_jobs_with_retries_still_run_in_halves(self):
         self.start_app_worker(hello=HELLO)
         jobs = self.start_bystanders(4, attempts=2)
-        os.kill(int(self.wait_handled("job")[0][2]), signal.SIGKILL)
+        os.kill(int(self.wait_handled("job")[0][2]), CRASH_SIGNAL)
         self.assertEqual(len(self.await_rerun_pids(jobs)), 2)
         self.assert_complete_at_second_start(jobs)
 

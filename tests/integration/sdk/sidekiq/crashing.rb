@@ -26,7 +26,7 @@ class Crasher
 
   def perform
     note("crash")
-    Process.kill(:KILL, Process.pid)
+    Process.kill(:PROF, Process.pid)
   end
 end
 
