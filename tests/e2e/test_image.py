@@ -27,10 +27,9 @@ class Image(unittest.TestCase):
 
     def run_page_block(self, block):
         """Runs a block of the page, and returns what it printed."""
-        text = re.sub(r"(--name |exec |cp |restart |-v |tcp://)muster\b", rf"\g<1>{self.name}",
+        text = re.sub(r"(--name |exec |cp |restart |-v )muster\b", rf"\g<1>{self.name}",
                       BLOCKS[block])
-        text = re.sub(r"\b(jobs|myapp)\b", self.name, text)
-        text = re.sub(r"(?m)(^docker run .*|^  -e .*) muster(?=( \\)?$)", rf"\1 {IMAGE}", text)
+        text = re.sub(r"(?m)(^docker run .*) muster(?=( \\)?$)", rf"\1 {IMAGE}", text)
         text = text.replace(":7680:", f":{self.port}:")
         return self.cluster.run("sh", "-ec", text, cwd=self.cluster.folder).strip()
 
@@ -93,7 +92,12 @@ class Image(unittest.TestCase):
         copy = BLOCKS["copy"].replace("=muster ", f"={IMAGE} ")
         (self.cluster.folder / "Dockerfile").write_text(f"FROM debian:bookworm-slim\n{copy}")
         self.docker("build", "-t", self.name, self.cluster.folder)
-        self.run_page_block("workers")
+        self.docker("network", "create", self.name)
+        run = ["run", "-d", "--network", self.name]
+        self.docker(*run, "--name", self.name, "-p", f"127.0.0.1:{self.port}:7680", "-e",
+                    "MUSTERD_BACKEND=tcp://0.0.0.0:7671", "-e", "MUSTERD_INSECURE=true", IMAGE)
+        self.docker(*run, self.name, "muster-worker", f"--broker=tcp://{self.name}:7671",
+                    "--boot-timeout=60s", "--exec=word.count=wc -w")
         self.wait_ready()
         token = self.run_page_block("token")
         job = self.call_api(token, "jobs",

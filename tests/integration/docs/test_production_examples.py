@@ -6,6 +6,7 @@ from lib.main import main
 from lib.pages import FENCED, TOP
 
 CHECKLIST = (TOP / "docs/production.md").read_text()
+[STOP_SECONDS] = set(re.findall(r"(?:TimeoutStopSec=|stop_grace_period: )(\d+)", CHECKLIST))
 EVENT = r"(?:job|queue|schedule|broker)\.\w+"
 PATTERNS = ("README.md", "docs/*.md", "docs/moving/*.md", "docs/examples/*/*.md",
             "docs/examples/*/*.yaml", "compose/**/*.md", "compose/**/*.y*ml",
@@ -34,16 +35,14 @@ class Examples(unittest.TestCase):
                 self.assertEqual(required - set(re.findall(f"on: ({EVENT})", code)), set(), name)
 
     def test_units_restart_and_let_jobs_finish(self) -> None:
-        [timeout] = re.findall(r"TimeoutStopSec=\d+", CHECKLIST)
-        for name, code in examples(r"(?s)Type=notify.*ExecStart=\S*(muster up|muster-worker)"):
-            for line in timeout, "Restart=always", "KillMode=mixed":
+        for name, code in examples(r"(?s)Type=notify.*ExecStart=[^\n]*muster( up|.work)"):
+            for line in f"TimeoutStopSec={STOP_SECONDS}", "Restart=always", "KillMode=mixed":
                 self.assertIn(line, code, name)
 
     def test_containers_restart_and_let_jobs_finish(self) -> None:
-        [timeout] = re.findall(r"--stop-timeout \d+", CHECKLIST)
         for name, code in examples("docker run -d"):
             for command in re.findall("docker run -d.*", code.replace("\\\n", "")):
-                self.assertIn(timeout, command, name)
+                self.assertIn(f"--stop-timeout {STOP_SECONDS}", command, name)
                 self.assertIn("--restart", command, name)
 
     def test_restores_name_the_data_directory(self) -> None:

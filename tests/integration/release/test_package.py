@@ -44,9 +44,9 @@ def docker(*words, timeout=300):
                           check=False, stdin=subprocess.DEVNULL)
 
 
-def blocks(heading, language):
+def blocks(heading, language, page=PAGE):
     """The code in a section of the page."""
-    section = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = page.split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return [text for one, text in FENCED.findall(section) if one == language]
 
 
@@ -188,11 +188,12 @@ class Package(unittest.TestCase):
 
     def one_host(self):
         """The archive, and muster up as a service."""
-        [unpack], [unit] = blocks("The archive", "sh"), blocks("Everything on one host", "ini")
+        [unpack] = blocks("The archive", "sh")
+        unit, _ = blocks("With systemd", "ini", (TOP / "docs/production.md").read_text())
         self.sh(f"cd /packages && {unpack}")
         self.sh(f"cat >/etc/systemd/system/muster.service <<'EOF'\n{unit}EOF")
-        self.sh("useradd deploy && mkdir /srv/shop && "
-                "echo 'worker: {exec: {word.count: wc -w}}' >/srv/shop/muster.yaml")
+        self.sh("useradd deploy && mkdir -p /srv/shop/current && "
+                "echo 'worker: {exec: {word.count: wc -w}}' >/srv/shop/current/muster.yaml")
         self.sh("systemctl enable --now muster && systemctl reload muster")
         self.count_words()
         self.sh("systemctl disable --now muster && rm -r /usr/local/bin/muster* /var/lib/muster")

@@ -136,18 +136,24 @@ class Shop(unittest.TestCase):
         self.addCleanup(lambda: self.assertFalse(self.cluster.close()))
         # ctest shows the logs only after a failure.
         self.addCleanup(lambda: print(self.cluster.logs()))
-        web, muster = free_ports(2)
+        web, muster, backend = free_ports(3)
         self.url, self.muster = f"http://127.0.0.1:{web}", f"http://127.0.0.1:{muster}"
         self.cluster.environment |= {
             "PATH": f"{self.shop}/node_modules/.bin:{os.environ['PATH']}",
             "MUSTER_BIN": "",  # Use the programs of the tarball.
             "MUSTER_URL": self.muster, "MUSTER_PUBLIC_URL": self.muster,
+            **dict.fromkeys(["MUSTERD_BACKEND", "MUSTER_BACKEND"], f"tcp://127.0.0.1:{backend}"),
             "ADMIN_PASSWORD": PASSWORD,
             "CRM_URL": f"{self.url}/demo-crm",
             "SMTP_URL": f"smtp://127.0.0.1:{self.start_mail_server()}"}
-        jobs = self.start_npm_script("start:jobs", f"--listen 127.0.0.1:{muster} --data .muster")
+        service = self.cluster.start(
+            "muster", ["muster", "up", f"--listen=127.0.0.1:{muster}", "--data=.muster"],
+            cwd=self.shop)
+        self.addCleanup(service.stop)
+        service.wait_ready("ready url=")
+        jobs = self.start_npm_script("start:jobs", "")
         self.start_npm_script("start", f"--hostname 127.0.0.1 --port {web}").wait_ready("Ready")
-        jobs.wait_ready("ready url=")
+        jobs.wait_ready("worker: ready")
         # The first request creates the database.
         urllib.request.urlopen(self.url, timeout=60).close()
         with contextlib.closing(sqlite3.connect(self.shop / "data/shop.db", timeout=30)) as db:
@@ -195,6 +201,7 @@ class Shop(unittest.TestCase):
             if re.match(r"\S*muster-worker |\S*node .*runner", command):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
+        self.start_npm_script("start:jobs", "")  # as a service manager would
 
     def wait_for_report(self):
         wait_for(lambda: self.newest_job("report.daily").get("state") == "completed", "the report")

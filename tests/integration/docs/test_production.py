@@ -1,0 +1,167 @@
+"""Follows docs/production.md through deploys under traffic. The test takes the place of systemd,
+and runs the commands of the page's units and of its script."""
+import os
+import re
+import shlex
+import socket
+import subprocess
+import sys
+import threading
+import venv
+from concurrent.futures import ThreadPoolExecutor
+
+from lib.main import main
+from lib.pages import FENCED, TOP
+from lib.programs import bin_folder, free_ports, wait_for
+from lib.up import UpCase
+
+PAGE = (TOP / "docs/production.md").read_text()
+JOBS = """
+import os, time, muster
+
+@muster.job
+def release(gate: str = ".") -> str:
+    while not os.path.exists(gate):
+        time.sleep(0.02)
+    return "%s"
+"""
+SETTINGS = """
+limits: {kinds: {jobs.release: {concurrency: NAME}}}
+schedules: {of-NAME: {cron: "0 0 29 2 *", kind: jobs.release}}
+"""
+LAUNCHER = f"#!{sys.executable}\nfrom muster.cli import main\nmain()\n"
+# Passes its arguments to the test, and exits with the status that the test sends back.
+SYSTEMCTL = '#!/bin/sh\necho "$@"\nread -r status\nexit "$status"\n'
+
+
+class Service:
+    """A unit with Type=notify."""
+
+    def __init__(self, case, name, text):
+        self.case, self.name, self.program = case, name, None
+        self.unit = {}
+        self.edit(text)
+
+    def edit(self, text):
+        self.unit.update(re.findall(r"^(\w+)=(.*)", text, re.M))
+
+    def restart(self):
+        if self.program:
+            self.program.stop()
+        cluster = self.case.cluster
+        address = str(cluster.folder / f"notify{cluster.started}")
+        notices = self.case.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        notices.bind(address)
+        notices.setblocking(False)
+        self.program = cluster.start(self.name, shlex.split(self.unit["ExecStart"]),
+                                     {"NOTIFY_SOCKET": address},
+                                     cwd=self.unit.get("WorkingDirectory", "/"))
+
+        def outcome():
+            try:
+                return b"READY=1" in notices.recv(4096) and "ready"
+            except BlockingIOError:
+                return not self.program.alive() and "failed"
+        return int(wait_for(outcome, self.program.tail) != "ready")
+
+    def reload(self):
+        command = self.unit["ExecReload"].replace("$MAINPID", str(self.program.pid))
+        return subprocess.call(shlex.split(command))
+
+
+class Production(UpCase):
+    def setUp(self):
+        super().setUp()
+        ports = free_ports(2)
+        self.listen, backend = f"127.0.0.1:{ports[0]}", f"tcp://127.0.0.1:{ports[1]}"
+        self.url = f"http://{self.listen}"
+        self.cluster.environment.update(MUSTERD_BACKEND=backend, MUSTER_BACKEND=backend,
+                                        PYTHONPATH=f"{TOP}/client/sdk/python")
+        self.save_program("bin/systemctl", SYSTEMCTL)
+        self.save_file("activate", self.block("ln -sfn"))
+        for name in "41", "42":
+            self.add_release(name, JOBS % name)
+        self.add_release("43", "import forgotten_dependency")
+        (self.folder / "current").symlink_to("releases/41")
+        self.services = {name: Service(self, name, self.block(f"/{name}.service"))
+                         for name in ("muster", "shop-worker")}
+        self.assertEqual(self.services["muster"].restart(), 0)
+
+    def block(self, text):
+        """Returns the page's code block with this text, adapted to the test's folder and port."""
+        [code] = [code for _, code in FENCED.findall(PAGE) if text in code]
+        return (code.replace("/srv/shop", str(self.folder))
+                .replace("/usr/local/bin", shlex.quote(str(bin_folder())))
+                .replace("/var/lib/muster", f"{self.folder}/data --listen {self.listen}"))
+
+    def save_program(self, name, text):
+        self.save_file(name, text)
+        (self.folder / name).chmod(0o755)
+
+    def add_release(self, name, jobs):
+        venv.create(self.folder / f"releases/{name}/.venv", symlinks=True)
+        self.save_program(f"releases/{name}/.venv/bin/muster", LAUNCHER)
+        self.save_file(f"releases/{name}/jobs.py", jobs)
+        self.save_file(f"releases/{name}/muster.yaml", SETTINGS.replace("NAME", name))
+
+    def deploy(self, new, previous):
+        command = self.block("sh activate").replace("42", "$1").replace("41", "$2")
+        with subprocess.Popen(["sh", "-c", command, "sh", new, previous], cwd=self.folder,
+                              env={"PATH": f"{self.folder}/bin:{os.defpath}"}, text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+            for verb, name in map(str.split, shell.stdout):
+                print(getattr(self.services[name], verb)(), file=shell.stdin, flush=True)
+        self.assertEqual(shell.returncode, 0)
+
+    def start_traffic(self):
+        """Returns a function that ends the traffic, and checks that every job has completed."""
+        done = threading.Event()
+
+        def submit_until_done():
+            jobs = []
+            while not done.wait(0.02):
+                jobs.append(self.post_job("jobs.release"))
+            return jobs
+        traffic = self.enterContext(ThreadPoolExecutor()).submit(submit_until_done)
+        self.addCleanup(done.set)
+
+        def finish():
+            done.set()
+            jobs = [self.wait_job_state(job, "completed") for job in traffic.result()]
+            self.assertEqual({job["failures"] for job in jobs}, {0})
+        return finish
+
+    def await_settings(self, name):
+        wait_for(lambda: f"'concurrency': {name}" in str(self.call_api("limits")), "its limits")
+        wait_for(lambda: set(re.findall(r"of-(\d+)", str(self.call_api("schedules")))) == {name},
+                 lambda: self.call_api("schedules"))
+
+    def test_new_code_a_broken_release_and_a_rollback(self):
+        self.assertEqual(self.services["shop-worker"].restart(), 0)
+        finish_traffic = self.start_traffic()
+        for new, previous, expected in ("42", "41", "42"), ("43", "42", "42"), ("41", "42", "41"):
+            self.deploy(new, previous)
+            self.assertEqual(self.run_for_result("jobs.release"), expected)
+            self.await_settings(expected)
+        finish_traffic()
+
+    def test_a_reload_follows_the_link_and_lets_a_long_job_finish(self):
+        worker = self.services["shop-worker"]
+        worker.edit(self.block("--app 'cd "))
+        self.save_file("activate", self.block("ln -sfn").replace("restart", "reload"))
+        self.assertEqual(worker.restart(), 0)
+        long = self.post_job("jobs.release", {"gate": str(self.folder / "gate")})
+        self.assertEqual(self.run_for_result("jobs.release"), "41")
+        finish_traffic = self.start_traffic()
+        self.deploy("42", "41")
+        wait_for(lambda: self.run_for_result("jobs.release") == "42", "the new code")
+        self.deploy("43", "42")
+        self.wait_printed(worker.program, "the old code keeps running")
+        self.assertEqual(self.run_for_result("jobs.release"), "42")
+        self.cluster.open_gate()
+        self.assertEqual(self.wait_job_state(long, "completed")["result"], "41")
+        finish_traffic()
+
+
+if __name__ == "__main__":
+    main()
