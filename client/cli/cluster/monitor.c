@@ -225,6 +225,13 @@ static int look_for_broker(struct monitor *m)
     return status;
 }
 
+/* A handshake has its own, longer time limit, after which the user learns what is wrong. */
+static bool is_in_first_handshake(const struct monitor *m)
+{
+    return m->core.phase == MONITOR_SYNCING && m->conn.reached && !m->conn.up &&
+           m->told == CONN_NO_ERROR;
+}
+
 static int turn(struct monitor *m)
 {
     uint64_t now = clock_ms();
@@ -233,7 +240,7 @@ static int turn(struct monitor *m)
         return status;
     if (now - m->turn_ms > ABSENT_MS) /* that it has heard nothing is not the broker's fault */
         m->core.heard_ms = now;
-    if (inflow_is_arriving(&m->conn.inflow, now))
+    if (inflow_is_arriving(&m->conn.inflow, now) || is_in_first_handshake(m))
         m->core.heard_ms = now;
     m->turn_ms = now;
     /* If the feed cannot be reached, tell_trouble() has already said so. */

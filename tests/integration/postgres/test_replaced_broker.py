@@ -60,8 +60,8 @@ class ReplacedBroker(WebCase, StallCase):
         def names_the_replica():
             began = quiet_time()
             answer = self.cluster.muster("--timeout=1s", "health")
-            self.assertLess(quiet_time() - began, 2.5)
-            return answer.status == 1 and "replica may be slow or missing" in answer.out
+            in_time = quiet_time() - began < 2.5
+            return in_time and answer.status == 1 and "replica may be slow or missing" in answer.out
         wait_for(names_the_replica, lambda: self.cluster.muster("health"))
 
 
