@@ -1,7 +1,6 @@
 /* handlers.c: gives each kind its own command, or a place in the pool of processes that stay. */
 #include "worker/handlers.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 /* Returns the first kind with the same command, since kinds with the same command share its
@@ -86,19 +85,15 @@ int handlers_init(struct handlers *h, const struct config *config, const struct 
     return err;
 }
 
-void handlers_reload(const struct handlers *h, const struct command_host *host,
-                     const char *directory_note)
+void handlers_reload(const struct handlers *h, const struct command_host *host)
 {
-    const char *effect = "nothing to replace, since `exec` starts its command for each job";
-    char text[700];
-
-    if (h->pool) {
+    if (h->pool)
         serve_pool_reload(h->pool);
-        effect =
-            "replacing the processes of `serve`, each when its job has ended or saved a checkpoint";
-    }
-    snprintf(text, sizeof text, "SIGHUP: %s; %s", effect, directory_note);
-    host->on_log(host->user, false, text);
+    host->on_log(host->user, false,
+                 h->pool
+                     ? "SIGHUP: replacing the processes of `serve`, each when its job has ended "
+                       "or saved a checkpoint"
+                     : "SIGHUP: nothing to replace, since `exec` starts its command for each job");
 }
 
 void handlers_fini(struct handlers *h, uint32_t grace_ms)

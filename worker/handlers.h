@@ -19,8 +19,7 @@ int handlers_init(struct handlers *h, const struct config *config, const struct 
                   uint32_t slots, muster_worker_t *worker);
 /* For SIGHUP: has the processes of --serve replaced, and logs what happens. For any thread, but not
  * for a signal handler. */
-void handlers_reload(const struct handlers *h, const struct command_host *host,
-                     const char *directory_note);
+void handlers_reload(const struct handlers *h, const struct command_host *host);
 /* Call this when no handler is running any more. Processes that stay have grace_ms to end by
  * themselves. */
 void handlers_fini(struct handlers *h, uint32_t grace_ms);

@@ -165,13 +165,12 @@ static void ignore_signals(void)
 static void on_reload(void *user)
 {
     struct runners *r = user;
-    char note[500];
 
-    working_dir_describe(note, sizeof note);
+    working_dir_log_path();
     if (r->app)
-        app_reload_processes(r->app, note);
+        app_reload_processes(r->app);
     else
-        handlers_reload(&r->handlers, &r->host, note);
+        handlers_reload(&r->handlers, &r->host);
 }
 
 /* ---- commands ---- */

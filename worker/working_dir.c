@@ -1,10 +1,8 @@
 /* working_dir.c: looks at the working directory and its muster.yaml. */
 #include "worker/working_dir.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,14 +13,15 @@
 static const enum section unapplied[] = {SECTION_LIMITS, SECTION_SCHEDULES, SECTION_DEFAULTS,
                                          SECTION_ALERTS};
 
-void working_dir_describe(char *out, size_t out_size)
+void working_dir_log_path(void)
 {
-    char path[PATH_MAX];
+    char path[PATH_MAX], text[PATH_MAX + 200];
 
-    if (getcwd(path, sizeof path))
-        snprintf(out, out_size, "the worker's working directory is %s", path);
-    else
-        snprintf(out, out_size, "the worker's working directory is gone (%s)", strerror(errno));
+    snprintf(text, sizeof text,
+             "SIGHUP: the worker's own working directory is %s; commands run there unless they "
+             "change it with cd",
+             getcwd(path, sizeof path) ? path : "deleted");
+    log_out_line("info", text);
 }
 
 static void log_unapplied_sections(const struct yaml_tree *tree)

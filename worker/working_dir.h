@@ -3,11 +3,9 @@
 #ifndef WORKER_WORKING_DIR_H
 #define WORKER_WORKING_DIR_H
 
-#include <stddef.h>
-
-/* Writes a clause that names the directory by its real path. A worker that was started behind a
+/* Logs the directory's real path for a reload. A worker that was started behind a
  * link, such as `current`, stays in the old release when the link moves. */
-void working_dir_describe(char *out, size_t out_size);
+void working_dir_log_path(void);
 /* Logs a line if the directory's muster.yaml has sections that only `muster up` applies. A file
  * that cannot be read is skipped. */
 void working_dir_log_unapplied_sections(void);

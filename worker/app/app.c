@@ -177,17 +177,19 @@ static void app_begin_draining(struct pool *pool)
     }
 }
 
-void app_reload_processes(struct app *a, const char *directory_note)
+void app_reload_processes(struct app *a)
 {
     if (!a->options.command) {
         command_log(&a->command, false, ": SIGHUP has no effect; restart the application");
         return;
     }
-    command_log(&a->command, false, ": reloading; %s", directory_note);
+    command_log(&a->command, false, ": reloading");
     a->now_us = clock_us();
     a->start_us = 0;
     a->failures = 0;
     a->broken = false;
+    if (a->room == ROOM_FOR_NONE)
+        a->room = ROOM_FOR_ONE; /* the new code may be smaller, or the limit higher */
     a->quiet = QUIET_NO;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);

@@ -42,9 +42,8 @@ const char *app_listen_address(const struct app *a);
 /* Whether the application has ended the worker: it did not boot, or it is the parent and wrote an
  * invalid line. */
 bool app_has_failed(const struct app *a);
-/* Replaces the processes with new ones, which take jobs even if the worker was quiet. The note is
- * added to the line in the log. */
-void app_reload_processes(struct app *a, const char *directory_note);
+/* Replaces the processes with new ones, which take jobs even if the worker was quiet. */
+void app_reload_processes(struct app *a);
 /* Returns how long a process may take to exit after its channel was closed. */
 uint64_t app_stop_ms(const struct app *a);
 /* Closes the channels, and gives the processes app_stop_ms() to exit by themselves. Call this after

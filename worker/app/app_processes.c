@@ -380,6 +380,8 @@ static bool needs_another_process(const struct app *a, bool *ret_extra)
         return false;
     c = count_processes_by_state(a);
     *ret_extra = c.starting + c.serving + c.shutting_down - (a->broken ? 0 : c.outdated) >= wanted;
+    if (*ret_extra && c.crashing && a->room == ROOM_FOR_ONE)
+        return false; /* the exit status may show that there is no room */
     if (*ret_extra)
         return a->waiting_count && !c.idle_extras && c.extras < suspects_max_extra_processes(a);
     /* A replacement may need the memory of an extra process. The exit status decides that. */

@@ -163,6 +163,8 @@ struct app {
     struct idmap suspects;          /* jobs that may have ended a process: ID -> group size */
     struct idmap killed_once;       /* the set of jobs that a SIGKILL has interrupted */
     enum app_room room;
+    /* The last job that was killed alone in an extra process; 0: none since one ran well there. */
+    uint64_t oversized_job;
     struct list waiting; /* the runs of suspects that wait for a process */
     uint32_t waiting_count;
     struct job *done, **done_end;

@@ -81,11 +81,25 @@ bool suspects_have_extra_process(const struct app *a)
     return false;
 }
 
-/* Whether the kill of this process shows that an extra one does not fit beside the main ones. An
- * extra process with jobs proves nothing, since one of them may be too large. */
+/* Returns the only job that the process has run, or NULL. */
+static const struct job *find_only_job(const struct app_process *p)
+{
+    return p->run_count == 1 && !p->has_answered ? run_at(p->runs.next)->job : NULL;
+}
+
+/* Whether the kill of this process suggests that an extra one does not fit beside the main ones. If
+ * an extra one dies with a job, that job may be too large. But if this happens to a second job, or
+ * to one that gets no retry, the other suspects must not be put at risk. */
 static bool shows_lack_of_room(const struct app_process *p)
 {
-    return p->extra ? !p->had_job : suspects_have_extra_process(p->app);
+    const struct app *a = p->app;
+    const struct job *job = find_only_job(p);
+
+    if (!p->extra)
+        return suspects_have_extra_process(a);
+    if (!job)
+        return !p->had_job;
+    return job->max_attempts == 1 || (a->oversized_job && a->oversized_job != job->id);
 }
 
 void suspects_update_room(const struct app_process *p)
@@ -98,12 +112,16 @@ void suspects_update_room(const struct app_process *p)
     } else if (shows_lack_of_room(p)) {
         if (a->room != ROOM_FOR_NONE)
             command_log(&a->command, true,
-                        ": there seems to be no memory for an extra process, so other jobs will "
+                        ": there may be no memory for an extra process, so other jobs will "
                         "wait while interrupted ones run; consider raising the memory limit");
         a->room = ROOM_FOR_NONE;
     } else if (a->room == ROOM_FOR_ALL) {
         a->room = ROOM_FOR_ONE;
     }
+    if (p->extra && p->has_answered)
+        a->oversized_job = 0;
+    else if (p->extra && was_killed_externally(p) && find_only_job(p))
+        a->oversized_job = find_only_job(p)->id;
 }
 
 uint32_t suspects_max_extra_processes(const struct app *a)

@@ -48,7 +48,7 @@ def run_scripted_job(job, args):
         subprocess.Popen(["sleep", "600"], start_new_session=True)
     if "crash" in args:
         os.kill(os.getpid(), signal.SIGPROF)
-    if "oversized" in args:
+    if "oversized" in args or ("tight" in HELLO and "MUSTER_EXTRA_PROCESS" in os.environ):
         os.kill(os.getpid(), signal.SIGKILL)
     if "write" in args:
         write_to_channel(args["write"].replace("TOKEN", token).encode() * args.get("times", 1))

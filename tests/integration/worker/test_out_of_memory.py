@@ -26,7 +26,7 @@ class OutOfMemory(App):
 
     def make_suspects(self):
         """Afterwards, process 3 is the main one, and process 4 runs half of the returned jobs."""
-        self.start_app_worker()
+        self.worker = self.start_app_worker()
         jobs = self.start_jobs(4)
         self.kill_main_process(1, jobs)
         self.kill_main_process(2, jobs)
@@ -64,7 +64,7 @@ class OutOfMemory(App):
         self.assertEqual(self.run_for_result()["pid"], self.process(5))
 
     def test_an_oversized_job_fails_alone_within_six_kills(self):
-        """This is the worst case: all slots are busy, and an extra process does not fit."""
+        """All slots are busy, and an extra process does not fit."""
         self.write_hello_file()
         worker = self.launch_worker(
             f'--app=[ -z "$MUSTER_EXTRA_PROCESS" ] || kill -9 $$; exec {shlex.join(PYTHON)}')
@@ -89,6 +89,28 @@ class OutOfMemory(App):
         self.assertEqual(self.wait_parked_error(culprit)[0], "process_died")
         self.assert_completed_without_failures(*jobs)
         self.assertEqual({len(self.wait_handled("job", job)) for job in [*jobs, culprit]}, {2})
+
+    def count_failures_if_no_job_fits_into_an_extra_process(self, attempts, kills):
+        self.start_app_worker(hello={"rerun_alone": True, "tight": True})
+        jobs = self.start_jobs(6, f"--max-attempts={attempts}", "--backoff=fixed:1ms")
+        for number in range(1, kills + 1):
+            self.kill_main_process(number, jobs)
+        self.process(kills + 1)
+        self.cluster.open_gate()
+        return sum(self.wait_state(job, "completed", "parked")["failures"] > 0 for job in jobs)
+
+    def test_an_extra_process_that_barely_fits_fails_one_job_without_retries(self):
+        self.assertEqual(self.count_failures_if_no_job_fits_into_an_extra_process(1, kills=1), 1)
+
+    def test_an_extra_process_that_barely_fits_fails_two_jobs_with_retries(self):
+        self.assertEqual(self.count_failures_if_no_job_fits_into_an_extra_process(25, kills=2), 2)
+
+    def test_a_reload_ends_the_wait_for_an_extra_process(self):
+        self.make_suspects()
+        os.kill(self.process(3), signal.SIGKILL)
+        self.wait_handled("draining", str(self.process(4)))
+        self.worker.signal(signal.SIGHUP)
+        self.assertNotEqual(self.run_for_result()["pid"], self.process(4))
 
     def test_another_kind_of_crash_restores_the_extra_processes(self):
         self.start_app_worker()

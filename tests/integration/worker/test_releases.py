@@ -50,10 +50,10 @@ class WorkingDirectory(App):
             worker = self.launch_worker(flag, cwd=link, environment={"PWD": str(link)})
             worker.wait_ready("worker: ready")
             worker.signal(signal.SIGHUP)
-            self.wait_for_log_text(worker, f"the worker's working directory is {release}\n")
+            self.wait_for_log_text(worker, f"the worker's own working directory is {release};")
             release.rmdir()
             worker.signal(signal.SIGHUP)
-            self.wait_for_log_text(worker, "working directory is gone")
+            self.wait_for_log_text(worker, "working directory is deleted")
             self.assertEqual(worker.stop(), 0)
 
     def log_of_a_start(self, **environment):
