@@ -92,6 +92,8 @@ void options_read(int argc, char **argv, struct options *ret)
     options_fini(&checked);
     normalize_base_path(ret);
     check_curve_keys(ret);
+    if (ret->only_check)
+        exit(EXIT_SUCCESS);
 }
 
 char *options_data_dir(const struct options *o)

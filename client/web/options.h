@@ -16,7 +16,7 @@ struct options {
     char *tokens, *public_url; /* NULL: none */
     char *base_path;           /* "/muster"; NULL: none */
     char *data;                /* NULL: $STATE_DIRECTORY, if there is one */
-    uint64_t watch_ms, listen_fd, standby;
+    uint64_t watch_ms, listen_fd, standby, only_check;
     uint64_t max_body; /* 0: see body_limit.h */
     uint64_t timeout_ms, max_connections, idle_ms, events_bytes;
 };

@@ -57,7 +57,7 @@ const char *address_choose_for_broker_socket(const struct up *up, enum broker_so
 {
     if (*up->endpoints[socket])
         return up->endpoints[socket];
-    if (configured_endpoint(up, socket) || web_has_default_port(up))
+    if (!up->data || configured_endpoint(up, socket) || web_has_default_port(up))
         return NULL;
     (void)snprintf(room, UP_ADDRESS_BYTES, "ipc://@muster-%08" PRIx32 "-%s",
                    (uint32_t)hash_bytes(slice_str(up->data)), socket_names[socket]);

@@ -6,6 +6,7 @@
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/data_dir.h"
 #include "client/cli/up/dev.h"
+#include "client/cli/up/part.h"
 #include "client/cli/up/supervise.h"
 #include "proto/base/os/notify.h"
 #include "proto/base/text/shell_word.h"
@@ -34,6 +35,7 @@
 static const struct option_row up_rows[] = {
     COMMON_ROWS,
     ROW("standby", standby, FLAG, NULL, "if the data directory is in use, wait and then take over"),
+    ROW("only-check", only_check, FLAG, NULL, "check the settings and exit"),
     {0},
 };
 
@@ -107,7 +109,7 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
                          "the broker has a key configured, so the other components need keys too; "
                          "set `key` and `server-key` under `web` and `worker` in %s",
                          up->config.path);
-    return data_dir_open(up);
+    return up->options->only_check ? part_check_settings(up) : data_dir_open(up);
 }
 
 static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool dev, char **words,
@@ -134,7 +136,8 @@ static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool d
     (void)setenv(UNDER_UP_VARIABLE, "1", 1);
     notify_open();
     int status = check_args_and_prepare_start(&up, words, count);
-    status = status ? status : supervise_parts(&up);
+    if (!status && !options.only_check)
+        status = supervise_parts(&up);
     source_watch_fini(&up.sources);
     data_dir_close(&up);
     config_file_fini(&up.config);

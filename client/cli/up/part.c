@@ -118,9 +118,7 @@ _Noreturn static void exec_check(struct up *up, enum part_id id)
     _exit(freopen("/dev/null", "w", stdout) ? part_exec_check(up, id) : 0);
 }
 
-/* Once a standby is healthy, the platform stops the one that serves. So wrong settings must fail
- * the deploy before that. Returns 0 or the exit status. */
-static int check_settings(struct up *up)
+int part_check_settings(struct up *up)
 {
     for (enum part_id id = 0; id < PART_COUNT; id++) {
         int status;
@@ -148,7 +146,7 @@ static bool has_unchecked_parts(const struct up *up)
 void part_recheck_standby(struct up *up)
 {
     if (up->stood_by && has_unchecked_parts(up))
-        part_quit_on_error(up, check_settings(up));
+        part_quit_on_error(up, part_check_settings(up));
 }
 
 void part_begin_standby(struct up *up)
@@ -159,7 +157,9 @@ void part_begin_standby(struct up *up)
             "the broker is now a standby. This worker cannot switch to the active broker, so jobs "
             "in progress may run twice. For failover, run musterd and the workers separately");
     if (!up->stood_by && has_unchecked_parts(up)) {
-        int status = check_settings(up);
+        /* Once a standby is healthy, the platform stops the one that serves. So wrong settings
+         * must fail the deploy before that. */
+        int status = part_check_settings(up);
         part_quit_on_error(up, status ? status : address_listen_for_standby(up));
         address_publish_frontend("");
     }

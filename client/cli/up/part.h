@@ -7,6 +7,8 @@
 void part_start(struct up *up, enum part_id id);
 /* Unless `status` is 0, has all parts stop, and `muster up` exit with it. */
 void part_quit_on_error(struct up *up, int status);
+/* Has each part check its settings without starting. Returns 0 or the exit status. */
+int part_check_settings(struct up *up);
 /* Has PART_STANDBY answer health checks until web starts. Later calls do nothing. */
 void part_begin_standby(struct up *up);
 /* Makes a standby exit if its settings have become invalid, since it could not take over. */

@@ -61,7 +61,7 @@ static void build_broker_args(struct words *w, const struct up *up)
 {
     char room[UP_ADDRESS_BYTES];
     add_program_and_config(w, up, "musterd", SECTION_BROKER);
-    add_option(w, "data", up->data);
+    add_option(w, "data", up->data ? up->data : up->options->data);
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
         add_option(w, socket_names[i], address_choose_for_broker_socket(up, i, room));
     if (up->options->standby && !is_configured(up, SECTION_BROKER, "alone", "MUSTERD_ALONE"))
@@ -261,6 +261,9 @@ int part_exec_check(struct up *up, enum part_id id)
                                         NULL);
     if (id == PART_BROKER || id == PART_WORKER) {
         (id == PART_BROKER ? build_broker_args : build_worker_args_and_env)(&w, up);
+        add_word(&w, "--only-check");
+    } else if (id == PART_WEB) {
+        add_web_and_address(&w, up);
         add_word(&w, "--only-check");
     } else if (id == PART_ALERTS ||
                (id == PART_SCHEDULER && up->config.hashes[SECTION_SCHEDULES])) {

@@ -21,7 +21,7 @@
 struct up_options {
     const char *config, *data, *listen, *app_listen, *slots, *processes, *max_memory;
     struct option_texts queues, queue_slots;
-    bool standby;
+    bool standby, only_check;
 };
 
 /* The parts in the order in which they start. They stop in the opposite order. */
@@ -74,7 +74,7 @@ struct up {
     bool dev;
     char *app; /* the worker's --app, or NULL */
     struct config_file config;
-    char *data; /* absolute */
+    char *data; /* absolute; NULL with --only-check */
     int lock_fd;
     bool owns_data; /* until then, nothing may be written to the directory */
     bool stood_by;

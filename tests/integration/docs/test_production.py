@@ -44,6 +44,7 @@ class Service:
 
     def edit(self, text):
         self.unit.update(re.findall(r"^(\w+)=(.*)", text, re.M))
+        self.reload_commands = re.findall(r"^ExecReload=(.*)", text, re.M)
 
     def restart(self):
         if self.program:
@@ -65,8 +66,11 @@ class Service:
         return int(wait_for(outcome, self.program.tail) != "ready")
 
     def reload(self):
-        command = self.unit["ExecReload"].replace("$MAINPID", str(self.program.pid))
-        return subprocess.call(shlex.split(command))
+        for command in self.reload_commands:
+            words = shlex.split(command.replace("$MAINPID", str(self.program.pid)))
+            if self.case.cluster.start("reload", words).wait():
+                return 1
+        return 0
 
 
 class Production(UpCase):
@@ -83,8 +87,8 @@ class Production(UpCase):
             self.add_release(name, JOBS % name)
         self.add_release("43", "import forgotten_dependency")
         (self.folder / "current").symlink_to("releases/41")
-        self.services = {name: Service(self, name, self.block(f"/{name}.service"))
-                         for name in ("muster", "shop-worker")}
+        units = {"muster": self.block("StateDirectory="), "shop-worker": self.block("After=")}
+        self.services = {name: Service(self, name, text) for name, text in units.items()}
         self.assertEqual(self.services["muster"].restart(), 0)
 
     def block(self, text):
@@ -145,12 +149,32 @@ class Production(UpCase):
             self.await_settings(expected)
         finish_traffic()
 
+    def test_settings_that_would_keep_muster_from_restarting_fail_the_deploy(self):
+        for settings in ("limit: {}", "limits: {kinds: {a: {concurency: 1}}}", "web: {hid: a}",
+                         "defaults: {kinds: {a: {tries: 1}}}", "broker: {lease: long}",
+                         "schedules: {a: {corn: '* * * * *', kind: a}}",
+                         "alerts: {a: {on: job.parked, slack: {env: NOT_SET}}}"):
+            self.save_file("releases/42/muster.yaml", settings)
+            self.deploy("42", "41")
+            self.assertEqual(self.run_for_result("jobs.release"), "41", settings)
+        self.assertEqual(self.services["muster"].restart(), 0)
+        self.await_settings("41")
+
+    def test_settings_can_be_added_and_rolled_back(self):
+        self.save_file("releases/41/muster.yaml", re.search(r"`(\{limits: .*?)`", PAGE)[1])
+        self.deploy("42", "41")
+        self.await_settings("42")
+        self.deploy("41", "42")
+        wait_for(lambda: not self.call_api("limits"), "no limits")
+        wait_for(lambda: "of-" not in str(self.call_api("schedules")), "no schedules")
+
     def test_a_reload_follows_the_link_and_lets_a_long_job_finish(self):
         worker = self.services["shop-worker"]
         worker.edit(self.block("--app 'cd "))
         self.save_file("activate", self.block("ln -sfn").replace("restart", "reload"))
         self.assertEqual(worker.restart(), 0)
         long = self.post_job("jobs.release", {"gate": str(self.folder / "gate")})
+        self.wait_job_state(long, "running")
         self.assertEqual(self.run_for_result("jobs.release"), "41")
         finish_traffic = self.start_traffic()
         self.deploy("42", "41")

@@ -37,6 +37,7 @@
 # Where queue history is stored. Default: the service's own directory.
 #data: /var/lib/muster-web
 
-# Used only by muster up in standby mode.
+# Used only by muster up.
 #only-health: false
+#only-check: false
 #fd: 0
