@@ -1,6 +1,7 @@
 """Runs a release's conformance suite, with its own driver, cases and subjects, against either the
 current programs or the current libraries."""
 import os
+import pathlib
 import subprocess
 import sys
 import unittest
@@ -38,6 +39,16 @@ CASES["a value that is not JSON"] = CASES["a value that is not JSON"]._replace(
 """
 
 
+def crash_without_sigkill(folder: pathlib.Path) -> None:
+    """The released cases expect a crashing job to fail while its neighbour still runs. After a
+    SIGKILL, the two now take turns in one extra process, so the job uses another signal."""
+    for name in "python/subject.py", "ruby/subject.rb", "typescript/subject.ts":
+        subject = folder / "sdk/conformance" / name
+        text = subject.read_text(encoding="utf-8")
+        subject.write_text(text.replace("SIGKILL", "SIGPROF").replace(":KILL", ":PROF"),
+                           encoding="utf-8")
+
+
 class Conformance(unittest.TestCase):
     def run_released_suites(self, tests: dict[str, Sequence[str]], todays_libraries: bool,
                             **environment: str) -> None:
@@ -45,6 +56,8 @@ class Conformance(unittest.TestCase):
         def run(commit: str) -> "subprocess.CompletedProcess[str]":
             programs = build_release(commit) / "build/bin" if todays_libraries else bin_folder()
             folder = copy_library_tests(commit, todays_libraries) / "tests/integration"
+            if not todays_libraries:
+                crash_without_sigkill(folder)
             return subprocess.run(
                 [sys.executable, "-B", "-m", "unittest", "-v", *tests[commit]], cwd=folder / "sdk",
                 env={**os.environ, "PYTHONPATH": str(folder), "MUSTER_BIN": str(programs),

@@ -541,8 +541,8 @@ for job in map(json.loads, sys.stdin):
             job = self.wait_state(job, "completed")
             self.assertEqual((job["result"], job["failures"]), (result, 0))
             wait_for(lambda: not any(map(alive, old)), "the old ones are gone")
-        self.assertEqual([line.split("SIGHUP: ")[1][:9] for line in worker.log().splitlines()],
-                         ["replacing"] * 2)
+        self.assertEqual([line.split("SIGHUP: ")[1][:10] for line in worker.log().splitlines()],
+                         ["the worker", "replacing "] * 2)
 
     def test_a_process_that_stays_is_killed(self):
         self.write(1, "select.select([], [], [])")

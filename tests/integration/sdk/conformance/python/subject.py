@@ -142,7 +142,7 @@ def hang_ignoring_stop():
 
 @muster.job("crash")
 def crash():
-    os.kill(os.getpid(), signal.SIGKILL)
+    os.kill(os.getpid(), signal.SIGPROF)
 
 
 @muster.job("guarded")

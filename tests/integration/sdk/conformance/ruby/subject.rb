@@ -31,7 +31,7 @@ Muster.register("discard") { raise Muster::Discard }
 Muster.register("sleep") { |args, run| args.tap { run.sleep(args["ms"] / 1000.0) } }
 Muster.register("block") { |args| sleep(args["ms"] / 1000.0) }
 Muster.register("ignore_stop") { sleep }
-Muster.register("crash") { Process.kill(:KILL, Process.pid) }
+Muster.register("crash") { Process.kill(:PROF, Process.pid) }
 Muster.register("snooze") do |args, run|
   raise_on_first_run(run, Muster::Snooze.new(args["delay"])) || "awake"
 end

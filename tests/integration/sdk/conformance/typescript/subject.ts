@@ -167,7 +167,7 @@ const handlers = {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
   },
   ignore_stop: () => new Promise(() => {}),
-  crash: () => process.kill(process.pid, "SIGKILL"),
+  crash: () => process.kill(process.pid, "SIGPROF"),
   async steps({ script, file }, run) {
     const values = [];
     for (const action of script) values.push(await performAction(action, file, run));
