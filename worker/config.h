@@ -23,7 +23,7 @@ struct config {
     uint64_t strict, only_check, with_default_queue;
     uint64_t slots;          /* 0: the number of usable cores */
     uint64_t max_silence_ms; /* 0: the application or the broker decides */
-    uint64_t boot_ms;        /* 0: a failed start is retried */
+    uint64_t load_ms;        /* 0: a failed start is retried */
     uint64_t drain_ms, stop_ms;
     bool drain_ms_given;    /* it is not the default */
     bool stop_ms_given;     /* likewise */

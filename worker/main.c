@@ -299,7 +299,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
         .drain_ms_given = config->drain_ms_given,
         .stop_ms = config->stop_ms,
         .stop_ms_given = config->stop_ms_given,
-        .boot_ms = config->boot_ms,
+        .load_ms = config->load_ms,
     };
     int err = app_new(&options, &r->app, why, why_size);
 

@@ -97,7 +97,7 @@ class Image(unittest.TestCase):
         self.docker(*run, "--name", self.name, "-p", f"127.0.0.1:{self.port}:7680", "-e",
                     "MUSTERD_BACKEND=tcp://0.0.0.0:7671", "-e", "MUSTERD_INSECURE=true", IMAGE)
         self.docker(*run, self.name, "muster-worker", f"--broker=tcp://{self.name}:7671",
-                    "--boot-timeout=60s", "--exec=word.count=wc -w")
+                    "--load-timeout=60s", "--exec=word.count=wc -w")
         self.wait_ready()
         token = self.run_page_block("token")
         job = self.call_api(token, "jobs",

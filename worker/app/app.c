@@ -299,8 +299,8 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
     a->listener = -1;
     a->memory_us = options->max_memory ? 0 : NEVER;
     a->deadline_us = a->resume_us = a->boot_deadline_us = NEVER;
-    if (options->command && options->boot_ms)
-        a->boot_deadline_us = clock_us() + options->boot_ms * 1000;
+    if (options->command && options->load_ms)
+        a->boot_deadline_us = clock_us() + options->load_ms * 1000;
     a->queue_end = &a->queue;
     a->done_end = &a->done;
     a->value_max = CHECKPOINT_MAX_BYTES;

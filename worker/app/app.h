@@ -28,7 +28,7 @@ struct app_options {
     bool drain_ms_given; /* it is not the default, so a hello cannot replace it */
     uint64_t stop_ms;    /* how long a process may take to exit once it is told to stop */
     bool stop_ms_given;
-    uint64_t boot_ms; /* how long the command may take to send its first hello; 0: it is retried */
+    uint64_t load_ms; /* how long the command may take to send its first hello; 0: it is retried */
 };
 
 struct app;

@@ -182,7 +182,7 @@ static const char *describe_fallback(const struct app *a)
 /* Ends the worker, so that a broken release fails its deploy. */
 static void fail_boot(struct app *a, const char *why)
 {
-    command_log(&a->command, true, " cannot be started: %s; exiting, because boot-timeout is set",
+    command_log(&a->command, true, " cannot be started: %s; exiting, because load-timeout is set",
                 why);
     a->boot_deadline_us = NEVER;
     a->boot_failed = a->broken = true;

@@ -147,7 +147,7 @@ struct app {
     uint64_t load_us;          /* how long the last process took to say hello */
     uint32_t failures;         /* consecutive processes that ended early */
     bool broken;               /* the last start failed, and this was logged */
-    uint64_t boot_deadline_us; /* for --boot-timeout; NEVER without it, or once it is decided */
+    uint64_t boot_deadline_us; /* for --load-timeout; NEVER without it, or once it is decided */
     bool boot_failed;
     uint64_t memory_us; /* when to check the memory of the processes */
     int listener;       /* -1: none */

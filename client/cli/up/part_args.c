@@ -264,7 +264,7 @@ int part_exec_check(struct up *up, enum part_id id)
         add_word(&w, "--only-check");
     } else if (id == PART_WEB) {
         add_web_and_address(&w, up);
-        add_word(&w, "--only-check");
+        add_word(&w, "--just-check"); /* --only must remain short for --only-health */
     } else if (id == PART_ALERTS ||
                (id == PART_SCHEDULER && up->config.hashes[SECTION_SCHEDULES])) {
         add_word(&w, "muster");

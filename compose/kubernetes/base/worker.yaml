@@ -2,7 +2,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: {name: muster-worker}
 spec: # `replicas` is omitted so that reapplying this file does not undo scaling
-  minReadySeconds: 70 # above --boot-timeout, so that a release that cannot boot stops the rollout
+  minReadySeconds: 70 # above --load-timeout, so that a release that cannot boot stops the rollout
   selector:
     matchLabels: {app: muster-worker}
   template:
@@ -15,7 +15,7 @@ spec: # `replicas` is omitted so that reapplying this file does not undo scaling
           image: muster # replace with your application's image
           # Replace with your library's command, such as [bundle, exec, muster, work]. See the README.
           command: [muster-worker, "--exec=nap=sleep 5; echo rested"]
-          args: [--boot-timeout=60s, --drain-timeout=60s, --slots=4]
+          args: [--load-timeout=60s, --drain-timeout=60s, --slots=4]
           envFrom: [configMapRef: {name: muster-client}]
           env: # for handlers that submit jobs
             - {name: MUSTER_URL, value: "http://muster-web:7680"}

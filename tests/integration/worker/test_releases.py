@@ -6,7 +6,7 @@ from lib.main import main
 from worker.test_app import APP, App
 
 
-class BootTimeout(App):
+class LoadTimeout(App):
     def test_the_worker_exits_if_its_application_fails_or_hangs(self):
         job = self.submit_with_args()
         for hello, timeout, reason in (({"text": "a syntax error"}, "1h", "exit status 1"),
@@ -14,14 +14,14 @@ class BootTimeout(App):
                                        ({"gate": "never"}, "200ms", "in time")):
             with self.subTest(reason):
                 self.write_hello_file(**hello)
-                worker = self.launch_worker(APP, "--processes=2", f"--boot-timeout={timeout}")
+                worker = self.launch_worker(APP, "--processes=2", f"--load-timeout={timeout}")
                 self.assertEqual(worker.wait(), 1)
                 self.assertRegex(worker.log(), f"cannot be started: .*{reason}.*exiting")
                 self.assertNotIn("retrying", worker.log())
         self.assertEqual(self.show(job)["attempts"], [])
 
     def test_later_failures_do_not_end_the_worker(self):
-        worker = self.start_app_worker("--boot-timeout=1h")
+        worker = self.start_app_worker("--load-timeout=1h")
         self.write_hello_file("a syntax error")
         worker.signal(signal.SIGHUP)
         self.wait_for_log_text(worker, "the old code keeps running")
@@ -30,12 +30,12 @@ class BootTimeout(App):
 
     def test_a_stop_during_the_boot_is_no_failure(self):
         self.write_hello_file(gate="never")
-        worker = self.launch_worker(APP, "--boot-timeout=1h")
+        worker = self.launch_worker(APP, "--load-timeout=1h")
         self.wait_handled("start")
         self.assertEqual(worker.stop(), 0)
 
     def test_it_has_no_effect_without_an_application(self):
-        worker = self.cluster.start_worker("--boot-timeout=1ms", kinds={"a": "echo 7"})
+        worker = self.cluster.start_worker("--load-timeout=1ms", kinds={"a": "echo 7"})
         self.assertEqual(self.run_for_result(), 7)
         self.assertEqual(worker.stop(), 0)
 

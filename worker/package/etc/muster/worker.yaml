@@ -42,7 +42,7 @@
 # A process that exceeds this memory limit is replaced after its jobs end. Default: no limit.
 #max-memory: 512MiB
 # Exit if the application fails on its first start, or takes longer to load. Default: keep retrying.
-#boot-timeout: 60s
+#load-timeout: 60s
 # How long a process has to run its stop hooks after its last job.
 #stop-timeout: 5s
 # An alternative to app for development. The application connects here using $MUSTER_CHANNEL_TOKEN.

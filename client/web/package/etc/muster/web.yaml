@@ -39,5 +39,5 @@
 
 # Used only by muster up.
 #only-health: false
-#only-check: false
+#just-check: false
 #fd: 0
