@@ -59,8 +59,8 @@ void monitor_core_init(struct monitor_core *m, const struct topics *topics, uint
                        uint64_t now_ms);
 void monitor_core_fini(struct monitor_core *m);
 
-/* Starts a round, and forgets everything about the feed. Asking is no sign of life, so the caller
- * sets `heard_ms` if the round is on a new connection. */
+/* Starts a round, and forgets everything about the feed. This does not reset the silence timer.
+ * After opening a new connection, the caller must reset it by setting `heard_ms`. */
 void monitor_core_begin(struct monitor_core *m, uint64_t now_ms);
 /* SYNC has arrived on the topic of this round. */
 enum monitor_verdict monitor_core_sync(struct monitor_core *m, const struct msg_sync *sync,

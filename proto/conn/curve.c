@@ -267,7 +267,8 @@ int curve_client_read(const char *key, const char *server_key, struct curve_clie
                       bool *ret_given, char *why, size_t why_size)
 {
     const char *variable = getenv("MUSTER_KEY");
-    bool is_variable = !key || (variable && !strcmp(key, variable)); /* a program may pass it on */
+    /* Some callers read MUSTER_KEY themselves, and pass its value as `key`. */
+    bool is_variable = !key || (variable && !strcmp(key, variable));
     const char *key_from = is_variable ? "MUSTER_KEY" : "key";
     const char *server_from = server_key ? "server-key" : "MUSTER_SERVER_KEY";
     key = or_environment(key, "MUSTER_KEY");

@@ -370,6 +370,23 @@ void processes_handle_events(struct app *a)
 
 /* ---- starting and replacing ---- */
 
+static bool needs_extra_process(const struct app *a, struct process_counts c)
+{
+    /* Memory is tight, so first find out whether the process that just died ran out of it. */
+    if (a->room == ROOM_FOR_ONE && c.crashing)
+        return false;
+    return a->waiting_count && !c.idle_extras && c.extras < suspects_max_extra_processes(a);
+}
+
+/* A main process must not start next to an extra one if there is no memory for both. After a crash,
+ * that is unknown until the exit status arrives. */
+static bool has_room_for_main_process(const struct app *a, struct process_counts c)
+{
+    if (!suspects_have_extra_process(a))
+        return true;
+    return a->room != ROOM_FOR_NONE && !c.crashing;
+}
+
 /* Returns whether another process is wanted, and whether it is for suspects. */
 static bool needs_another_process(const struct app *a, bool *ret_extra)
 {
@@ -380,12 +397,7 @@ static bool needs_another_process(const struct app *a, bool *ret_extra)
         return false;
     c = count_processes_by_state(a);
     *ret_extra = c.starting + c.serving + c.shutting_down - (a->broken ? 0 : c.outdated) >= wanted;
-    if (*ret_extra && c.crashing && a->room == ROOM_FOR_ONE)
-        return false; /* the exit status may show that there is no room */
-    if (*ret_extra)
-        return a->waiting_count && !c.idle_extras && c.extras < suspects_max_extra_processes(a);
-    /* A replacement may need the memory of an extra process. The exit status decides that. */
-    return (a->room != ROOM_FOR_NONE && !c.crashing) || !suspects_have_extra_process(a);
+    return *ret_extra ? needs_extra_process(a, c) : has_room_for_main_process(a, c);
 }
 
 bool processes_can_serve_suspects_soon(const struct app *a)

@@ -147,7 +147,7 @@ struct app {
     uint64_t load_us;          /* how long the last process took to say hello */
     uint32_t failures;         /* consecutive processes that ended early */
     bool broken;               /* the last start failed, and this was logged */
-    uint64_t boot_deadline_us; /* for --load-timeout; NEVER without it, or once it is decided */
+    uint64_t boot_deadline_us; /* for --load-timeout; NEVER if no deadline applies */
     bool boot_failed;
     uint64_t memory_us; /* when to check the memory of the processes */
     int listener;       /* -1: none */
@@ -163,7 +163,8 @@ struct app {
     struct idmap suspects;          /* jobs that may have ended a process: ID -> group size */
     struct idmap killed_once;       /* the set of jobs that a SIGKILL has interrupted */
     enum app_room room;
-    /* The last job that was killed alone in an extra process; 0: none since one ran well there. */
+    /* The last job that was killed alone in an extra process, or 0. It is reset when an extra
+     * process that has finished a job exits. */
     uint64_t oversized_job;
     struct list waiting; /* the runs of suspects that wait for a process */
     uint32_t waiting_count;

@@ -49,7 +49,7 @@ void suspects_add_jobs_of(const struct app_process *p, bool has_culprit)
 {
     struct app *a = p->app;
     bool killed = was_killed_externally(p);
-    /* Rounding down can save a kill. */
+    /* After a kill, the group size is rounded down so that the culprit is found sooner. */
     uint64_t half = killed ? max_u64(p->run_count / 2, 1) : (p->run_count + 1) / 2;
 
     LIST_FOREACH (it, &p->runs) {
@@ -102,26 +102,34 @@ static bool shows_lack_of_room(const struct app_process *p)
     return job->max_attempts == 1 || (a->oversized_job && a->oversized_job != job->id);
 }
 
-void suspects_update_room(const struct app_process *p)
+static void reduce_room_after_kill(const struct app_process *p)
 {
     struct app *a = p->app;
 
-    if (!was_killed_externally(p)) {
-        if (p->run_count)
-            a->room = ROOM_FOR_ALL;
-    } else if (shows_lack_of_room(p)) {
-        if (a->room != ROOM_FOR_NONE)
-            command_log(&a->command, true,
-                        ": there may be no memory for an extra process, so other jobs will "
-                        "wait while interrupted ones run; consider raising the memory limit");
-        a->room = ROOM_FOR_NONE;
-    } else if (a->room == ROOM_FOR_ALL) {
-        a->room = ROOM_FOR_ONE;
-    }
+    if (a->room == ROOM_FOR_NONE)
+        return;
+    a->room = shows_lack_of_room(p) ? ROOM_FOR_NONE : ROOM_FOR_ONE;
+    if (a->room == ROOM_FOR_NONE)
+        command_log(&a->command, true,
+                    ": there may be no memory for an extra process, so other jobs will "
+                    "wait while interrupted ones run; consider raising the memory limit");
+}
+
+void suspects_update_room(const struct app_process *p)
+{
+    struct app *a = p->app;
+    const struct job *only_job = find_only_job(p);
+    bool killed = was_killed_externally(p);
+
+    if (killed)
+        reduce_room_after_kill(p);
+    else if (p->run_count)
+        a->room = ROOM_FOR_ALL;
+
     if (p->extra && p->has_answered)
         a->oversized_job = 0;
-    else if (p->extra && was_killed_externally(p) && find_only_job(p))
-        a->oversized_job = find_only_job(p)->id;
+    else if (p->extra && killed && only_job)
+        a->oversized_job = only_job->id;
 }
 
 uint32_t suspects_max_extra_processes(const struct app *a)

@@ -211,7 +211,7 @@ static bool on_message(void *user, struct slice topic, const struct msg *message
 /* ---- the loop ---- */
 
 /* The feed is silent. When the frontend answers, connects to the feed again, which may have
- * moved. STATS would not do as the question, since a replaced broker still answers it. */
+ * moved. The request is QUEUES, because a replaced broker still answers STATS. */
 static int look_for_broker(struct monitor *m)
 {
     muster_reply_t *reply;

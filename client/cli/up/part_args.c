@@ -264,7 +264,8 @@ int part_exec_check(struct up *up, enum part_id id)
         add_word(&w, "--only-check");
     } else if (id == PART_WEB) {
         add_web_and_address(&w, up);
-        add_word(&w, "--just-check"); /* --only must remain short for --only-health */
+        /* The name --only-check would break abbreviations of --only-health. */
+        add_word(&w, "--just-check");
     } else if (id == PART_ALERTS ||
                (id == PART_SCHEDULER && up->config.hashes[SECTION_SCHEDULES])) {
         add_word(&w, "muster");

@@ -72,9 +72,9 @@ class CeleryCase(WebCase):
     def start_worker(self, *flags: str, app: str = "shop", **more: str) -> Program:
         return self.start(*self.celery_command(*flags, app=app), **more)
 
-    def start_under_muster(self, *flags: str, **more: str) -> Program:
+    def start_under_muster(self, *flags: str, app: str = "shop", **more: str) -> Program:
         return self.start(bin_folder() / "muster-worker", "--app",
-                          f"exec {shlex.join(self.celery_command(*flags))}", **more)
+                          f"exec {shlex.join(self.celery_command(*flags, app=app))}", **more)
 
     def run_python(self, code: str, status: int = 0, **more: str) -> str:
         """Runs code with the names of shop.py, and returns what it has printed."""

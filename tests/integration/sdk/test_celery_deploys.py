@@ -1,19 +1,16 @@
 """Tests that a Celery worker hears of a deploy when muster is its parent."""
 import os
-import shlex
 import signal
 
 from lib.celery import INSTALLED, CeleryCase
 from lib.main import main
-from lib.programs import alive, bin_folder, wait_for
+from lib.programs import alive, wait_for
 
 
 class Newest(CeleryCase):
     def start_busy_worker(self, *flags, **environment):
-        command = self.celery_command("-B", "--scheduler=celery.beat:Scheduler", *flags,
-                                      app="deployed")
-        self.worker = self.start(bin_folder() / "muster-worker", "--app",
-                                 f"exec {shlex.join(command)}", **environment)
+        self.worker = self.start_under_muster("-B", "--scheduler=celery.beat:Scheduler", *flags,
+                                              app="deployed", **environment)
         self.run_python("wait.delay('gate')")
         self.await_notes("start")
         [[self.celery]], [[self.beat]] = self.await_notes("ready"), self.await_notes("beat")
