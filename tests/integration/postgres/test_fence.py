@@ -4,7 +4,7 @@ import os
 import signal
 
 from stalls import LEASE_S, StallCase, main_side_by_side, stalled
-from test_postgres import WORK
+from test_postgres import WORK, read_beat, wait_for_beats
 
 from lib import wire
 from lib.cluster import READY
@@ -67,9 +67,6 @@ class FenceCase(StallCase):
 
 
 class Crash(FenceCase):
-    def read_beat(self) -> int:
-        return int(self.postgres.sql("SELECT beat FROM muster.beat"))
-
     def crash_and_lose_beats(self) -> bool:
         """Leaves both links stalled. Returns false if the last beat happened to be synced."""
         self.first.link.resume()
@@ -79,13 +76,12 @@ class Crash(FenceCase):
         with self.locked("muster.beat"):  # The writer must not be stopped in the middle of a write.
             self.postgres.sql("CHECKPOINT")
             os.kill(writer, signal.SIGSTOP)
-        confirmed = self.read_beat() + 4
-        wait_for(lambda: self.read_beat() >= confirmed, "more beats")
+        confirmed = wait_for_beats(self.postgres, 4)
         self.first.link.stall()
         self.postgres.signal_all(signal.SIGQUIT)
         os.kill(writer, signal.SIGKILL)
         self.crash_database_unnoticed_by_first()
-        return self.read_beat() < confirmed
+        return read_beat(self.postgres) < confirmed
 
     def test_a_waiting_standby(self) -> None:
         self.start_pair()

@@ -22,6 +22,17 @@ STOPPED_S = 20 if KILLS > 10 else 4
 WORK = 'exec sh "$HANDLERS/work.sh"'
 
 
+def read_beat(postgres, database="postgres"):
+    return int(postgres.sql("SELECT beat FROM muster.beat", database))
+
+
+def wait_for_beats(postgres, count, database="postgres"):
+    """Returns the number of the last beat that was waited for."""
+    last = read_beat(postgres, database) + count
+    wait_for(lambda: read_beat(postgres, database) >= last, "more beats")
+    return last
+
+
 class Shared(Case):
     settings = {"restart-grace": "20s"}  # Workers may be slow to find the other broker.
     broker_first = False
@@ -69,6 +80,8 @@ class TakeOver(Shared):
         long = self.submit("long")
         self.wait_handled("start", long)
         waiting = [self.submit("later", "--delay=1h") for _ in range(3)]
+        # On a server that has just started, a standby trusts a free lock only after two beats.
+        wait_for_beats(self.postgres, 4, self.database)
         began = quiet_time()
         first.kill()
         second.wait_ready(READY)
