@@ -1,4 +1,5 @@
 """Tests what a terminal shows while a command waits for jobs, and that pipes get none of it."""
+import contextlib
 import fcntl
 import json
 import os
@@ -33,10 +34,11 @@ class Terminal:
         os.close(slave)
 
     def read_output_so_far(self):
-        try:
-            self.text += os.read(self.master, 65536).decode()
-        except (BlockingIOError, OSError):
-            pass  # There is no new output, or the terminal was closed.
+        """One read may miss the latest output, even if the command has exited. So this reads until
+        there is no more, or the terminal is closed."""
+        with contextlib.suppress(OSError):
+            while chunk := os.read(self.master, 65536):
+                self.text += chunk.decode()
         return self.text
 
     def wait_for(self, pattern):
