@@ -123,7 +123,7 @@ void suspects_update_room(const struct app_process *p)
 
     if (killed)
         reduce_room_after_kill(p);
-    else if (p->run_count)
+    else if (p->has_status && p->run_count)
         a->room = ROOM_FOR_ALL;
 
     if (p->extra && p->has_answered)

@@ -112,6 +112,17 @@ class OutOfMemory(App):
         self.worker.signal(signal.SIGHUP)
         self.assertNotEqual(self.run_for_result()["pid"], self.process(4))
 
+    def test_a_kill_by_the_worker_does_not_restore_the_extra_processes(self):
+        self.start_app_worker("--drain-timeout=100ms")
+        os.kill(self.process(1), signal.SIGKILL)
+        self.process(2)
+        jobs = self.start_jobs(4)
+        stuck, _ = self.submit_and_wait_for_start(block="never")
+        self.muster("cancel", stuck)
+        self.wait_handled("job", jobs[0], count=2)
+        self.assertEqual(self.run_for_result()["pid"], self.process(3))
+        self.assert_finished_with(jobs, processes=4)
+
     def test_another_kind_of_crash_restores_the_extra_processes(self):
         self.start_app_worker()
         jobs = self.start_jobs(4)
