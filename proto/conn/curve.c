@@ -145,7 +145,7 @@ int curve_read(const char *path, struct curve_identity *ret, char *why, size_t w
     struct buf text;
     if (curve_may_be_key_text(path))
         return refuse(MUSTER_EIO, why, why_size,
-                      "cannot find the key file, whose name is not shown because it looks like a "
+                      "cannot open the key file, whose name is not shown because it looks like a "
                       "key; only MUSTER_KEY may hold a key instead of a path");
     buf_init(&text, FILE_MAX_BYTES);
     int error = file_read(path, &text);
@@ -259,7 +259,7 @@ static int read_key_variable(const char *value, struct curve_identity *ret, char
     if (!encoding_check_and_skip_bom(&text) && take_identity(text, ret))
         return 0;
     return refuse(MUSTER_EINVAL, why, why_size,
-                  "the value is neither a valid key nor an existing file; set it to the path of a "
+                  "the value is neither a valid key nor a readable file; set it to the path of a "
                   "key file, or to that file's last line (NAME PUBLIC SECRET) without quotes");
 }
 

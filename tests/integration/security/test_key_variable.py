@@ -56,7 +56,8 @@ class KeyVariable(UpCase):
                         ["muster", "alerts", "muster.yaml"], ["muster", "up", *ANY_PORT]):
             self.assert_refused_quietly(command, "MUSTER_KEY", line[:-1])
         self.assert_refused_quietly(worker, "MUSTER_SERVER_KEY", line)
-        self.assert_refused_quietly([*worker, "--key", line], "UNUSED", line)
+        for command in worker, ["muster", "up", *ANY_PORT]:
+            self.assert_refused_quietly([*command, "--key", line], "UNUSED", line)
         self.assert_refused_quietly(self.cluster.broker_command(key=None), "MUSTERD_KEY", line)
 
     def test_muster_up_serves_a_remote_worker_without_showing_a_key(self):
