@@ -20,7 +20,7 @@ _RESTART_PAUSE = 5
 _USAGE = """\
 With Python modules that define jobs, such as app.jobs:
   muster dev MODULE... [options]     run everything, and reload the jobs when a file is saved
-  muster up MODULE... [options]      run everything, in production
+  muster up MODULE... [options]      run everything as one service
   muster work MODULE... [options]    run only a worker, with the options of muster-worker
 With Celery:
   muster celery move --from URL      move waiting tasks from Redis, or back with --to

@@ -17,7 +17,7 @@ module Muster
     USAGE = <<~TEXT.freeze
       With a Ruby file that loads the jobs (default: #{RAILS}):
         muster dev [FILE] [options]    run everything, and reload the jobs when a file is saved
-        muster up [FILE] [options]     run everything, in production
+        muster up [FILE] [options]     run everything as one service
         muster work [FILE] [options]   run only a worker, with the options of muster-worker
       Instead of FILE, each takes a command after its options: -- bundle exec sidekiq
 

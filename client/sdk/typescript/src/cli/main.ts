@@ -13,7 +13,7 @@ import { findTsx } from "./tsx.js";
 
 const USAGE = `With a TypeScript or JavaScript file that exports jobs:
   muster dev FILE [options]    run everything, and reload the jobs when a file is saved
-  muster up FILE [options]     run everything, in production
+  muster up FILE [options]     run everything as one service
   muster work FILE [options]   run only a worker, with the options of muster-worker
 Each also takes --inspect[=[HOST:]PORT], which lets a debugger attach to the jobs.
 `;
