@@ -108,14 +108,14 @@ class Production(UpCase):
         self.save_file(f"releases/{name}/jobs.py", jobs)
         self.save_file(f"releases/{name}/muster.yaml", SETTINGS.replace("NAME", name))
 
-    def deploy(self, new, previous):
+    def deploy(self, new, previous, status=0):
         command = self.block("sh activate").replace("42", "$1").replace("41", "$2")
         with subprocess.Popen(["sh", "-c", command, "sh", new, previous], cwd=self.folder,
                               env={"PATH": f"{self.folder}/bin:{os.defpath}"}, text=True,
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
             for verb, name in map(str.split, shell.stdout):
                 print(getattr(self.services[name], verb)(), file=shell.stdin, flush=True)
-        self.assertEqual(shell.returncode, 0)
+        self.assertEqual(shell.returncode, status)
 
     def start_traffic(self):
         """Returns a function that ends the traffic, and checks that every job has completed."""
@@ -144,7 +144,7 @@ class Production(UpCase):
         self.assertEqual(self.services["shop-worker"].restart(), 0)
         finish_traffic = self.start_traffic()
         for new, previous, expected in ("42", "41", "42"), ("43", "42", "42"), ("41", "42", "41"):
-            self.deploy(new, previous)
+            self.deploy(new, previous, status=0 if expected == new else 1)
             self.assertEqual(self.run_for_result("jobs.release"), expected)
             self.await_settings(expected)
         finish_traffic()
@@ -155,7 +155,7 @@ class Production(UpCase):
                          "schedules: {a: {corn: '* * * * *', kind: a}}",
                          "alerts: {a: {on: job.parked, slack: {env: NOT_SET}}}"):
             self.save_file("releases/42/muster.yaml", settings)
-            self.deploy("42", "41")
+            self.deploy("42", "41", status=1)
             self.assertEqual(self.run_for_result("jobs.release"), "41", settings)
         self.assertEqual(self.services["muster"].restart(), 0)
         self.await_settings("41")
