@@ -1,5 +1,4 @@
 """Tests what a terminal shows while a command waits for jobs, and that pipes get none of it."""
-import contextlib
 import fcntl
 import json
 import os
@@ -15,6 +14,7 @@ from lib.cluster import Case
 from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import die_with_us, wait_for
+from lib.terminal import read_terminal
 
 CONTROL = "[\x00-\x08\x0b-\x0c\x0e-\x1f\x7f-\x9f]"
 
@@ -34,11 +34,7 @@ class Terminal:
         os.close(slave)
 
     def read_output_so_far(self):
-        """One read may miss the latest output, even if the command has exited. So this reads until
-        there is no more, or the terminal is closed."""
-        with contextlib.suppress(OSError):
-            while chunk := os.read(self.master, 65536):
-                self.text += chunk.decode()
+        self.text += read_terminal(self.master)
         return self.text
 
     def wait_for(self, pattern):

@@ -1,4 +1,5 @@
 """Runs `muster` in a pseudo-terminal of a given width."""
+import contextlib
 import fcntl
 import os
 import pty
@@ -6,6 +7,16 @@ import re
 import struct
 import subprocess
 import termios
+
+
+def read_terminal(descriptor):
+    """Reads until the terminal is closed or, if it is non-blocking, empty. A single read can miss
+    the end of the output, even after the command has exited."""
+    data = b""
+    with contextlib.suppress(OSError):
+        while chunk := os.read(descriptor, 65536):
+            data += chunk
+    return data.decode()
 
 
 def run_in_terminal(cluster, width, *words, stderr=subprocess.DEVNULL):
@@ -17,14 +28,8 @@ def run_in_terminal(cluster, width, *words, stderr=subprocess.DEVNULL):
                                stderr=stderr, cwd=cluster.folder,
                                env={**os.environ, **cluster.environment})
     os.close(child)
-    text = b""
-    try:
-        while chunk := os.read(parent, 65536):
-            text += chunk
-    except OSError:
-        pass  # end of file on a terminal
+    coloured = read_terminal(parent)
     os.close(parent)
     status = running.wait(30)
     assert status == 0, f"{words}: status {status}"
-    coloured = text.decode()
     return coloured, re.sub(r"\x1b\[\d*m", "", coloured).split("\r\n")[:-1]
