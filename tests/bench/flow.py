@@ -58,7 +58,7 @@ class Broker:
         core."""
         for _ in range(count):
             worker = servers.start([str(self.bench.programs / "muster"), "bench-worker",
-                                    self.env["MUSTER_BACKEND"], f"1:1:1:1:1:0:0:{KIND}"], None)
+                                    self.env["MUSTER_BACKEND"], f"1:1:1:1:1:0:0:0:0:{KIND}"], None)
             self.stack.callback(servers.stop, worker)
         wait_until(lambda: len(self.muster("workers")) == count, "a worker does not join")
 

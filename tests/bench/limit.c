@@ -18,7 +18,6 @@
 #include "proto/base/os/clock.h"
 #include "tests/bench/limit_store.h"
 
-#define WINDOW_JOBS  65536 /* submitted and not acknowledged */
 #define PAYLOAD_MAX  65536
 #define WAIT_SOCKETS 4
 
@@ -105,10 +104,11 @@ void limit_submit(struct limit *l)
     l->tally->first_submit_us = clock_us();
     while (acked < frames) {
         known = acked;
-        while (sent < jobs && (number - acked) * l->per_frame < WINDOW_JOBS) {
+        while (sent < jobs && (number - acked) * l->per_frame < LEAD_JOBS) {
             uint64_t left = jobs - sent;
             struct frame h = {.type = FRAME_SUBMIT, .first = ++number};
             h.count = left < l->per_frame ? (uint32_t)left : l->per_frame;
+            tally_await_lead(l->tally, sent + h.count);
             send_jobs(socket, l, h, sent);
             sent += h.count;
         }

@@ -41,6 +41,7 @@ static void submit(struct load *l)
     while (taken < jobs) {
         while (sent < jobs && sent - taken <= (uint64_t)l->batch * (BATCHES_AHEAD - 1)) {
             uint32_t count = jobs - sent < l->batch ? (uint32_t)(jobs - sent) : l->batch;
+            tally_await_lead(l->tally, sent + count);
             chosen->put(l, &c, sent, count);
             sent += count;
         }
@@ -80,7 +81,7 @@ int main(int argc, char **argv)
     choose(argv[1]);
     l.port = (uint16_t)tally_number(argv[2], "PORT", 1, 65535);
     l.tally = tally_new(tally_number(argv[3], "JOBS", 1, 1000000000));
-    l.batch = (uint32_t)tally_number(argv[4], "BATCH", 1, 100000);
+    l.batch = (uint32_t)tally_number(argv[4], "BATCH", 1, LEAD_JOBS / BATCHES_AHEAD);
     l.take = (uint32_t)tally_number(argv[5], "TAKE", 1, 100000);
     l.payload = (uint32_t)tally_number(argv[6], "PAYLOAD", INDEX_BYTES, PAYLOAD_MAX);
     l.transaction = argc == 8 && strcmp(argv[7], "transaction") == 0;

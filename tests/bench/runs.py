@@ -15,6 +15,7 @@ import spool
 import steps
 
 PAYLOAD = 100
+LEAD = "--lead=65536"  # the other systems have LEAD_JOBS of tally.h
 RUN_S = 300  # no run may take longer
 MUSTER = "muster"
 ENCRYPTED = "muster-curve"
@@ -75,8 +76,9 @@ def processes(suffix, jobs, command, words):
 
 RUNS = (
     Run(MUSTER, 2_000_000, "synced", "default settings: one call a job, the library batches",
-        bench=()),
-    Run(ENCRYPTED, 2_000_000, "synced", "the same, all connections encrypted", bench=("--curve",)),
+        bench=(LEAD,)),
+    Run(ENCRYPTED, 2_000_000, "synced", "the same, all connections encrypted",
+        bench=(LEAD, "--curve")),
     limit(500, 3_000_000),
     limit(100, 3_000_000),
     limit(1, 1_000_000),
@@ -99,7 +101,7 @@ RUNS = (
 
 
 POSTGRES_RUNS = (
-    RUNS[0],
+    dataclasses.replace(RUNS[0], bench=()),  # the others have no limit on their lead
     Run("muster-postgres", 2_000_000, "synced", "musterd --store postgresql://...",
         on_postgres=("muster",)),
     Run("skip-locked", 300_000, "synced", "1000 rows an INSERT, and a DELETE with SKIP LOCKED",
@@ -235,11 +237,11 @@ FLOW_RUNS = (
     flow_run("groups-100", 1_000_000, "100 groups with backlogs", flow.measure_throughput,
              key="group_key", keys=100, backlog=True),
     flow_run("each-group", 1_000_000, "a group for each job", flow.measure_throughput, "each-key",
-             key="group_key"),
+             key="group_key", backlog=True),
     flow_run("each-key", 1_000_000, "an idempotency key for each job", flow.measure_throughput,
-             key="idempotency_key"),
+             key="idempotency_key", backlog=True),
     flow_run("ordered", 5_000, "one ordered group", flow.measure_throughput, key="group_key",
-             keys=1, option="ordered=true"),
+             keys=1, option="ordered=true", backlog=True),
     flow_run("waiting-blocked", 10_000_000, "blocked jobs, ten in a group",
              flow.measure_waiting_memory, unit="MB", groups=True),
     flow_run("waiting-paused", 10_000_000, "plain jobs in a paused queue",

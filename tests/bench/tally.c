@@ -59,7 +59,7 @@ void tally_mark(struct tally *t, const void *payload)
     if (t->bits[index / 64] & bit)
         t->doubled++;
     else
-        t->seen++;
+        atomic_store_explicit(&t->seen, t->seen + 1, memory_order_relaxed);
     t->bits[index / 64] |= bit;
 }
 
@@ -82,6 +82,15 @@ void tally_await_ready(const struct tally *t, pid_t worker)
             tally_die("the worker has failed");
         if (clock_ms() > until)
             tally_die("the worker was not ready in time");
+        (void)poll(NULL, 0, 1);
+    }
+}
+
+void tally_await_lead(const struct tally *t, uint64_t submitted)
+{
+    for (uint32_t waited_ms = 0; submitted > t->seen + LEAD_JOBS; waited_ms++) {
+        if (waited_ms > PATIENCE_MS)
+            tally_die("the worker has stopped");
         (void)poll(NULL, 0, 1);
     }
 }

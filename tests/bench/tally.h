@@ -8,6 +8,7 @@
 #include <sys/types.h>
 
 #define PATIENCE_MS 20000 /* without any progress; then the run has failed */
+#define LEAD_JOBS   65536 /* submitted, and not yet given to the worker; as LEAD in runs.py */
 #define INDEX_BYTES 8     /* each payload begins with its job's index */
 
 struct tally {
@@ -15,7 +16,8 @@ struct tally {
     atomic_bool ready;        /* the worker can be given jobs */
     uint64_t first_submit_us; /* monotonic; by the submitter */
     uint64_t last_done_us;    /* monotonic; by the worker: the peer has acknowledged all ends */
-    uint64_t seen, doubled, unknown;
+    _Atomic uint64_t seen;    /* only the worker writes it */
+    uint64_t doubled, unknown;
     uint64_t bits[]; /* of the jobs seen */
 };
 
@@ -33,6 +35,8 @@ void tally_mark(struct tally *t, const void *payload);
 pid_t tally_fork(int (*role)(void *arg), void *arg);
 /* Waits in the submitter until the worker is ready; dies when the worker does. */
 void tally_await_ready(const struct tally *t, pid_t worker);
+/* Waits in the submitter until this many submitted jobs would be within LEAD_JOBS. */
+void tally_await_lead(const struct tally *t, uint64_t submitted);
 /* Waits for the worker's end and prints the run as one line of JSON. The exit status: 1 when the
  * worker failed, or when a job was lost, doubled or made up. */
 int tally_finish(const struct tally *t, pid_t worker);

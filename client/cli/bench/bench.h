@@ -25,8 +25,11 @@ struct bench_load {
     uint64_t jobs, payload;
     uint64_t lanes, priorities, queues; /* at least 1 each */
     uint64_t first;                     /* number of the first of `jobs` */
-    bool single;                        /* each job in its own message */
-    bool apart;                         /* in a queue that no other load uses */
+    /* After every `stride` jobs (0: never), the submitter waits until the broker has at most
+     * `unfinished_max` jobs left. */
+    uint64_t stride, unfinished_max;
+    bool single; /* each job in its own message */
+    bool apart;  /* in a queue that no other load uses */
 };
 
 /* What happened to a list of jobs in this process. */
@@ -141,6 +144,8 @@ double bench_rates_max(const struct bench_rates *r);
 /* Waits until this many jobs have completed in total. It is an error if there are more, or if any
  * job had problems. */
 int bench_await_completed(struct cli *cli, uint64_t completed);
+/* Waits until at most this many jobs are ready or running. */
+int bench_await_unfinished(struct cli *cli, uint64_t most);
 /* Checks that only `ready` jobs are left, and that this many have completed. */
 int bench_expect(struct cli *cli, uint64_t ready, uint64_t completed);
 /* Sorts the samples. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/bench/bench.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 
 #define LOOK_MS 100
@@ -41,9 +42,11 @@ static char (*make_names(const struct bench_load *load, uint64_t count,
 void bench_load_word(const struct bench_load *load, char out[BENCH_WORD_BYTES])
 {
     (void)snprintf(out, BENCH_WORD_BYTES,
-                   "%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%d:%s",
+                   "%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64
+                   ":%" PRIu64 ":%" PRIu64 ":%d:%s",
                    load->jobs, load->payload, load->lanes, load->priorities, load->queues,
-                   load->first, load->single | load->apart << 1, load->kind);
+                   load->first, load->stride, load->unfinished_max, load->single | load->apart << 1,
+                   load->kind);
 }
 
 bool bench_load_read(char *word, struct bench_load *ret_load)
@@ -51,9 +54,10 @@ bool bench_load_read(char *word, struct bench_load *ret_load)
     int kind_at = 0, flags = 0;
     struct bench_load l = {0};
     if (sscanf(word,
-               "%" SCNu64 ":%" SCNu64 ":%" SCNu64 ":%" SCNu64 ":%" SCNu64 ":%" SCNu64 ":%d:%n",
-               &l.jobs, &l.payload, &l.lanes, &l.priorities, &l.queues, &l.first, &flags,
-               &kind_at) != 7 ||
+               "%" SCNu64 ":%" SCNu64 ":%" SCNu64 ":%" SCNu64 ":%" SCNu64 ":%" SCNu64 ":%" SCNu64
+               ":%" SCNu64 ":%d:%n",
+               &l.jobs, &l.payload, &l.lanes, &l.priorities, &l.queues, &l.first, &l.stride,
+               &l.unfinished_max, &flags, &kind_at) != 9 ||
         kind_at == 0 || l.lanes == 0 || l.priorities == 0 || l.queues == 0 || l.payload == 0)
         return false;
     l.kind = word + kind_at;
@@ -146,6 +150,23 @@ static int submit_all(struct cli *cli, const struct bench_load *load, struct mus
     return 0;
 }
 
+static int submit_in_strides(struct cli *cli, const struct bench_load *load, struct muster_job *job,
+                             char (*kinds)[BENCH_NAME_BYTES], char (*queues)[BENCH_NAME_BYTES])
+{
+    struct bench_load part = *load;
+    uint64_t end = load->first + load->jobs;
+    for (;; part.first += part.jobs) {
+        part.jobs = load->stride ? min_u64(load->stride, end - part.first) : load->jobs;
+        int status = submit_all(cli, &part, job, kinds, queues);
+        status = status ? status : await_acknowledgements(cli);
+        if (status || part.first + part.jobs == end)
+            return status;
+        status = bench_await_unfinished(cli, load->unfinished_max);
+        if (status)
+            return status;
+    }
+}
+
 int bench_push(struct cli *cli, const struct bench_load *load, struct bench_pushed *ret_pushed)
 {
     static atomic_ullong refused; /* must outlive the callbacks */
@@ -162,8 +183,7 @@ int bench_push(struct cli *cli, const struct bench_load *load, struct bench_push
     job.on_ack = count_refused;
     job.user = &refused;
     ret_pushed->begun_us = clock_us();
-    status = status ? status : submit_all(cli, load, &job, kinds, queues);
-    status = status ? status : await_acknowledgements(cli);
+    status = status ? status : submit_in_strides(cli, load, &job, kinds, queues);
     ret_pushed->refused = refused;
     free(args);
     free(kinds);

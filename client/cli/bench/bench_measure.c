@@ -141,6 +141,20 @@ int bench_await_completed(struct cli *cli, uint64_t completed)
     }
 }
 
+int bench_await_unfinished(struct cli *cli, uint64_t most)
+{
+    struct counters now;
+    uint64_t until_ms = clock_ms() + BENCH_PATIENCE_MS;
+    for (;;) {
+        int status = read_counters(cli, &now);
+        if (status || now.ready + now.running <= most)
+            return status;
+        if (clock_ms() > until_ms)
+            return cli_error(cli, MUSTER_ETIMEOUT, "timed out waiting for the workers to catch up");
+        sleep_ns(COUNTER_TICK_NS);
+    }
+}
+
 int bench_expect(struct cli *cli, uint64_t ready, uint64_t completed)
 {
     struct counters now;

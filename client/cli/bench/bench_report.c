@@ -43,7 +43,7 @@ static void print_json(const struct bench_shape *shape, const struct bench_resul
            shape->rounds, load->payload, load->lanes, load->priorities, load->queues,
            shape->submitters, shape->workers, load->single ? "true" : "false",
            shape->curve ? "true" : "false");
-    printf("\"backlog\":%" PRIu64 ",", shape->backlog);
+    printf("\"backlog\":%" PRIu64 ",\"lead\":%" PRIu64 ",", shape->backlog, shape->lead);
     if (shape->backlog) {
         print_rates_json("empty_jobs_per_s", &r->empty);
         printf("\"empty_broker_cpu_us\":%.3f,", r->empty_cpu_us);
@@ -80,11 +80,9 @@ static void print_shape(const struct bench_shape *shape)
     const struct {
         uint64_t count;
         const char *what;
-    } parts[] = {{load->lanes, "kinds"},
-                 {load->priorities, "priorities"},
-                 {load->queues, "queues"},
-                 {shape->submitters, "submitters"},
-                 {shape->workers, "workers"}};
+    } parts[] = {{load->lanes, "kinds"},      {load->priorities, "priorities"},
+                 {load->queues, "queues"},    {shape->submitters, "submitters"},
+                 {shape->workers, "workers"}, {shape->lead, "ahead at most"}};
     printf(" (%" PRIu64 " jobs of %" PRIu64 " bytes", load->jobs, load->payload);
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
         if (parts[i].count > 1)

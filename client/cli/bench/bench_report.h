@@ -7,7 +7,7 @@
 /* What was asked for. */
 struct bench_shape {
     const struct bench_load *load; /* borrowed */
-    uint64_t backlog;              /* 0: none */
+    uint64_t backlog, lead;        /* 0: none */
     uint32_t submitters, workers, rounds;
     bool curve;
 };

@@ -11,7 +11,7 @@
 #define PAYLOAD_DEFAULT 100
 
 struct bench_values {
-    struct option_number jobs, payload, backlog;
+    struct option_number jobs, payload, backlog, lead;
     struct option_number lanes, priorities, queues, submitters, workers, rounds;
     bool single, curve;
     const char *data;
@@ -26,6 +26,8 @@ static const struct option_row rows[] = {
     {"backlog", OPTION_COUNT, "N",
      "number of extra jobs waiting in the same queue during the run (0)", VALUE(backlog), 0,
      1000000000},
+    {"lead", OPTION_COUNT, "N", "submit at most N jobs ahead of the workers (no limit)",
+     VALUE(lead), 2 * BENCH_PROCESSES_MAX, 1000000000},
     {"lanes", OPTION_COUNT, "N", "number of job kinds to cycle through (1)", VALUE(lanes), 1,
      BENCH_LANES_MAX},
     {"priorities", OPTION_COUNT, "N", "number of priorities to cycle through (1)",
@@ -50,6 +52,7 @@ struct bench {
     struct bench_cluster cluster;
     struct bench_load load, backlog;
     uint32_t submitters, workers, rounds;
+    uint64_t lead;             /* 0: no limit */
     uint64_t ready, completed; /* what the broker must report when everything is done */
     struct bench_result result;
 };
@@ -95,6 +98,9 @@ static int run_rounds(struct bench *b, struct bench_rates *rates, double *ret_cp
 {
     int status = 0;
     double cpu_s = bench_cluster_cpu_s(&b->cluster);
+    /* Half of the lead keeps the workers busy while the other half is submitted. */
+    b->load.stride = b->lead / 2 / (b->submitters ? b->submitters : 1);
+    b->load.unfinished_max = b->ready + b->lead / 2;
     for (uint32_t i = 0; i < b->rounds && !status; i++) {
         struct bench_pushed pushed;
         status = push(b, &b->load, &pushed);
@@ -212,6 +218,7 @@ static void take_values(struct bench *b, const struct bench_values *v)
                                      .queues = 1,
                                      /* workers that handle all kinds would run it too early */
                                      .apart = b->load.lanes > KINDS_PER_WORKER};
+    b->lead = v->lead.value;
     b->submitters = (uint32_t)v->submitters.value;
     b->workers = (uint32_t)value_or(&v->workers, 1);
     b->rounds = (uint32_t)value_or(&v->rounds, 1);
@@ -237,8 +244,13 @@ static int run_bench(struct cli *cli, const void *values, char **args, int count
     if (!status)
         status = run_all(&b);
     if (!status) {
-        struct bench_shape shape = {&b.load,   b.backlog.jobs, b.submitters ? b.submitters : 1,
-                                    b.workers, b.rounds,       v->curve};
+        struct bench_shape shape = {.load = &b.load,
+                                    .backlog = b.backlog.jobs,
+                                    .lead = b.lead,
+                                    .submitters = b.submitters ? b.submitters : 1,
+                                    .workers = b.workers,
+                                    .rounds = b.rounds,
+                                    .curve = v->curve};
         bench_report(cli->json, &shape, &b.result);
     }
     muster_client_destroy(&cli->client);

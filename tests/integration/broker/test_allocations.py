@@ -29,7 +29,7 @@ class Allocations(Case):
 
     def push(self, jobs, total):
         """Submits and runs so many; until the broker has counted `total` completed ones."""
-        load = f"{jobs}:100:1:1:1:0:0:bench.noop"
+        load = f"{jobs}:100:1:1:1:0:0:0:0:bench.noop"
         self.muster("bench-submitter", self.cluster.endpoints["frontend"], load)
 
         def done():
@@ -55,7 +55,7 @@ class Allocations(Case):
             del self.cluster.environment[name]
         muster = self.cluster.muster_command()[0]
         self.cluster.start("worker", [muster, "bench-worker", self.cluster.endpoints["backend"],
-                                      "1:100:1:1:1:0:0:bench.noop"])
+                                      "1:100:1:1:1:0:0:0:0:bench.noop"])
         self.push(WARM_UP, WARM_UP)
         before = self.counted()
         self.assertGreater(before[1], 0, "nothing is counted")

@@ -394,7 +394,7 @@ class Bench(Case):
         beside = bin_folder().parent
         place = beside if os.access(beside, os.W_OK) else None
         shape = {"jobs": 1200, "lanes": 3, "priorities": 2, "queues": 2, "submitters": 2,
-                 "workers": 2, "rounds": 2, "backlog": 1000}
+                 "workers": 2, "rounds": 2, "backlog": 1000, "lead": 400}
         words = [word for name, value in shape.items() for word in (f"--{name}", value)]
         with tempfile.TemporaryDirectory(dir=place) as folder:
             told = self.muster("--json", "bench", *words, "--single", "--data", folder,
