@@ -19,10 +19,12 @@ static uint64_t pool_bytes(const struct core *core)
     return core->options.window_bytes / 4;
 }
 
-/* The unused part of the other three quarters. */
+/* The room that is neither used nor held back for shares. A few bands cannot claim the whole pool.
+ */
 static uint64_t spare_bytes(const struct core *core)
 {
-    uint64_t taken = core->window_bytes + pool_bytes(core);
+    uint64_t held_back = min_u64(pool_bytes(core), (uint64_t)core->bands_active * SHARE_BYTES_MAX);
+    uint64_t taken = core->window_bytes + held_back;
     return taken < core->options.window_bytes ? core->options.window_bytes - taken : 0;
 }
 

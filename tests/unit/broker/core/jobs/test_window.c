@@ -50,6 +50,20 @@ static void a_backlog_costs_no_memory(void **unused)
     crowd_stop(&crowd);
 }
 
+/* Reading them back from the store would cost a third of the throughput. */
+static void new_jobs_of_a_single_band_may_use_nearly_all_of_it(void **unused)
+{
+    (void)unused;
+    crowd_start(&crowd, &CORE_OPTIONS_DEFAULT);
+    crowd.after_step = measure;
+    most_bytes = 0;
+    crowd_hello(&crowd, 1, 1);
+    for (int i = 0; i < 70; i++)
+        crowd_submit(&crowd, "a", 1, 1000000, 0);
+    assert_in_range(most_bytes, 56u << 20, 64u << 20);
+    crowd_stop(&crowd);
+}
+
 /* Each of many lanes keeps a few jobs even when the windows are full: none starves. */
 static void many_lanes_share_it(void **unused)
 {
@@ -130,6 +144,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_backlog_costs_no_memory),
+        cmocka_unit_test(new_jobs_of_a_single_band_may_use_nearly_all_of_it),
         cmocka_unit_test(many_lanes_share_it),
         cmocka_unit_test(lanes_are_bounded),
         cmocka_unit_test(named_queues_go_with_the_session),
