@@ -16,6 +16,9 @@
 /* For counters, lists of free pages, and one page per table; the minimum for small pages. */
 #define FIXED_BYTES  (1u << 20)
 #define FIXED_PLACES 32
+/* For the pages that are changed by anything but submits. In a large commit, their bound is many
+ * times too high, and refusing new jobs would not make those changes any smaller. */
+#define CHANGES_SPREAD_MOST (64u << 20)
 
 #define EVICT_LEAST   (1u << 20)  /* beyond what is lacking, so that few commits have to wait */
 #define EVICT_MOST    (16u << 20) /* in one transaction */
@@ -222,11 +225,16 @@ static struct need need_of(struct store *s, struct batch *const *batches, size_t
 {
     uint64_t fixed = engine_spread(s->engine, FIXED_PLACES);
     struct need n = {.bytes = fixed > FIXED_BYTES ? fixed : FIXED_BYTES};
+    struct need submits = {0};
     for (size_t i = 0; i < count; i++) {
-        for (uint32_t o = 0; o < batches[i]->op_count; o++)
-            add_op(&n, &batches[i]->ops[o], s);
+        for (uint32_t o = 0; o < batches[i]->op_count; o++) {
+            const struct op *op = &batches[i]->ops[o];
+            add_op(op->type == OP_SUBMIT ? &submits : &n, op, s);
+        }
     }
-    n.bytes += engine_spread(s->engine, n.places + fronts(&n, s));
+    uint64_t spread = engine_spread(s->engine, submits.places + n.places + fronts(&n, s));
+    uint64_t spread_most = engine_spread(s->engine, submits.places) + CHANGES_SPREAD_MOST;
+    n.bytes += submits.bytes + min_u64(spread, spread_most);
     return n;
 }
 

@@ -212,8 +212,29 @@ static void the_file_grows_as_the_jobs_do(void **state)
     }
 }
 
+/* Otherwise a disk that is two thirds free would count as full. */
+static void changing_many_jobs_needs_less_than_the_whole_store(void **state)
+{
+    static char text[2100]; /* enough for a page of its own */
+    struct fixture *fx = *state;
+    memset(text, 'x', sizeof(text) - 1);
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t first = fx_submit(fx, 1, JOBS_MOST, text)->submit.first_id;
+    fx_commit(fx);
+    for (uint32_t i = 0; i < JOBS_MOST; i += 5) {
+        struct job_head head = fx_failed_head(fx, first + i * ID_STEP, JOB_SCHEDULED);
+        fx_update(fx, &head);
+    }
+    assert_in_range(room_needed(fx->store, &fx->b, 1), 0, used_bytes(fx));
+    commit_and_check_growth(fx);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_file_grows_as_the_jobs_do)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_file_grows_as_the_jobs_do),
+        cmocka_unit_test_setup_teardown(changing_many_jobs_needs_less_than_the_whole_store,
+                                        fixture_lmdb, fixture_down),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
