@@ -2,6 +2,9 @@
 #include "broker/core/hooks.h"
 #include "broker/core/jobs/inner.h"
 
+#define MASS_FAILURES    1000 /* in a queue within ten seconds */
+#define JITTER_NEIGHBORS 16   /* so many consecutive jobs then get the same delay */
+
 static struct slice worker_of(struct core *core, const struct job *job, const struct run_end *end)
 {
     return core_keep(core, job->session ? job->session->name : end ? end->worker : SLICE_EMPTY);
@@ -196,6 +199,19 @@ static bool give_up(struct core *core, struct job *job, enum attempt_outcome out
     return discards;
 }
 
+/* Jitter would shuffle a failing backlog, and each retry would then rewrite a page for a single
+ * job. When a queue's jobs fail in masses, neighbors in the store share their jitter and stay
+ * together. */
+static uint64_t draw_backoff_ms(struct core *core, const struct job *job)
+{
+    struct queue *queue = lane_at(core, job->head.lane)->queue;
+    uint64_t neighborhood = job->head.id / (JITTER_NEIGHBORS * ID_STEP);
+    struct rng shared = {.state = neighborhood << 16 ^ job->head.failures};
+    bool in_masses = meter_recent_count(core, queue, RATE_FAILED) > MASS_FAILURES;
+    return backoff_delay_ms(&job->spec->backoff, job->head.failures,
+                            in_masses ? &shared : &core->rng);
+}
+
 void change_fail(struct core *core, struct job *job, const struct run_end *end,
                  enum attempt_outcome outcome, bool park)
 {
@@ -219,10 +235,7 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
     if (park)
         job->head.due_ms = core->wall_ms;
     else
-        schedule(core, job,
-                 end->has_delay
-                     ? end->delay_ms
-                     : backoff_delay_ms(&job->spec->backoff, job->head.failures, &core->rng));
+        schedule(core, job, end->has_delay ? end->delay_ms : draw_backoff_ms(core, job));
     bool ran = job_leave(core, job);
     struct op *op = update(core, job, job->head.seq, ran);
     op->update.attempt = a;

@@ -136,10 +136,21 @@ static double rate(const struct core *core, uint64_t count, uint32_t mark, uint6
     return (double)((uint32_t)count - mark) * 1000.0 / (double)elapsed_ms;
 }
 
+/* The oldest second that has a snapshot. */
+static uint64_t recent_second(const struct core *core)
+{
+    return core->meter_second >= METER_SECONDS - 1 ? core->meter_second - (METER_SECONDS - 1) : 0;
+}
+
+uint32_t meter_recent_count(struct core *core, struct queue *queue, enum rate rate)
+{
+    const struct meter *m = meter_of(core, queue);
+    return (uint32_t)m->counts[rate] - m->seconds[recent_second(core) % METER_SECONDS][rate];
+}
+
 static void read_rates(const struct core *core, const struct meter *m, struct figures *ret)
 {
-    uint64_t second = core->meter_second, ten = second / 10;
-    uint64_t recent = second >= METER_SECONDS - 1 ? second - (METER_SECONDS - 1) : 0;
+    uint64_t recent = recent_second(core), ten = core->meter_second / 10;
     uint64_t minute = ten >= METER_TENS - 1 ? ten - (METER_TENS - 1) : 0;
     for (int r = 0; r < RATE_COUNT; r++) {
         ret->per_s[r] +=

@@ -54,6 +54,8 @@ void meters_tick(struct core *core);
 /* Discards the queue's rates and latencies. */
 void meter_forget(struct core *core, struct queue *queue);
 void meters_fini(struct core *core);
+/* How often this has happened in the queue during the last ten seconds. */
+uint32_t meter_recent_count(struct core *core, struct queue *queue, enum rate rate);
 /* Reads the queue's meter; all 0 if it has none. */
 void meter_read(const struct core *core, const struct queue *queue, struct figures *ret);
 
