@@ -51,6 +51,7 @@ static void count_commit(struct core *core, const struct batch *b)
 {
     bool wrote = writes(b);
     health_note_commit(core, b, wrote);
+    pace_on_commit(&core->pace, b, core->now_ms);
     if (wrote)
         core->commit_us[core->commit_count++ % COMMIT_SAMPLES] =
             b->commit_us > UINT32_MAX ? UINT32_MAX : (uint32_t)b->commit_us;

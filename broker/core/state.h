@@ -5,6 +5,7 @@
 #include "broker/core/clients/clients.h"
 #include "broker/core/jobs/may_start.h"
 #include "broker/core/jobs/meter.h"
+#include "broker/core/jobs/pace.h"
 #include "broker/core/jobs/unblock.h"
 #include "broker/core/schedules/schedules.h"
 #include "proto/base/err.h"
@@ -108,6 +109,7 @@ struct core {
     uint64_t due_edge_ms, due_edge_id; /* scheduled rows up to this one are in memory */
     struct list late_queues;           /* that have jobs in PLACE_LATE; they take turns */
     uint32_t late_count;               /* of those jobs */
+    struct pace pace;                  /* at which they become ready */
     bool due_complete, due_loading;
     uint64_t overdue_ms; /* as in the last stored batch */
     bool overdue_loading;

@@ -486,10 +486,13 @@ struct batch {
     struct batch_chunk *chunks; /* the arena; whoever has the batch may allocate from it */
     void *held;                 /* for the core's own use: actions that wait for this batch */
     uint64_t read_cost;         /* for the core's own use: cost of the clients' questions in it */
+    uint32_t due_jobs;          /* for the core's own use: jobs that became due in it, */
+    uint64_t due_since_ms;      /* and when the first of them did */
     struct batch *next;         /* for its current owner */
     /* out */
     uint32_t ops_committed; /* so many operations are durable: all, unless the store has failed */
     uint64_t commit_us;     /* duration of the transaction, which may contain other batches */
+    uint64_t commit_bytes;  /* of the rows that it wrote */
     uint64_t disk_used, disk_free;
     int refuse;              /* why new jobs are refused for lack of space; 0: they are not */
     uint64_t trimmed_parked; /* parked jobs deleted to save space in this transaction */

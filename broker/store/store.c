@@ -124,6 +124,7 @@ struct group { /* batches that are committed together */
     struct batch **batches;
     size_t count;
     size_t committed; /* so many of them are durable */
+    uint64_t written_bytes;
     struct room room;
 };
 
@@ -203,6 +204,7 @@ static int run_transaction(struct store *s, struct group *g)
         error = tx_commit(s, at > 0 ? g->batches[at - 1] : NULL);
     if (error)
         return error;
+    g->written_bytes += s->written_bytes;
     for (; g->committed < at; g->committed++)
         g->batches[g->committed]->ops_committed = g->batches[g->committed]->op_count;
     if (at < g->count)
@@ -252,6 +254,7 @@ static void tell_batches(const struct store *s, const struct group *g, uint64_t 
     for (size_t i = 0; i < g->count; i++) {
         struct batch *b = g->batches[i];
         b->commit_us = us;
+        b->commit_bytes = g->written_bytes;
         b->disk_used = g->room.used;
         b->disk_free = g->room.free;
         b->refuse = s->refuse;

@@ -185,6 +185,7 @@ void harness_commit(struct harness *h, uint32_t count)
     if (!survives(h, store_commit(h->store, h->queued, count, why, sizeof why), "the store", why))
         return;
     for (uint32_t i = 0; i < count; i++) {
+        h->queued[i]->commit_us = 0; /* time is virtual, and the core adapts to this */
         h->durable[h->durable_count++] = h->queued[i];
         if (h->hooks->committed)
             h->hooks->committed(h->ctx, h->queued[i]);

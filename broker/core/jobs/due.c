@@ -181,14 +181,9 @@ void due_early(struct core *core, struct job *job)
     time_has_come(core, job);
 }
 
-/* Large jobs become ready a few in each commit. They hold up only the jobs of their own queue. */
-static void ready_now_or_late(struct core *core, struct job *job)
+static void join_late_jobs(struct core *core, struct job *job)
 {
     struct queue *queue = lane_at(core, job->head.lane)->queue;
-    if (job->head.args_bytes <= SMALL_ARGS_BYTES && list_empty(&queue->late)) {
-        time_has_come(core, job);
-        return;
-    }
     job_unplace(core, job);
     if (list_empty(&queue->late))
         list_push_back(&core->late_queues, &queue->late_link);
@@ -200,12 +195,13 @@ static void ready_now_or_late(struct core *core, struct job *job)
 static void take_due_jobs(struct core *core, struct heap *heap, uint64_t clock_ms)
 {
     for (uint32_t i = 0; i < DUE_SLICE && wait_of(core, heap, clock_ms) == 0; i++)
-        ready_now_or_late(core, top_of(heap));
+        join_late_jobs(core, top_of(heap));
 }
 
 static bool can_take_late_job(const struct core *core)
 {
-    return core->late_count > 0 && core->rewritten.due < SLICE_ARGS_BYTES;
+    return core->late_count > 0 && core->pace.uncommitted < core->pace.limit &&
+           core->rewritten.due < SLICE_ARGS_BYTES;
 }
 
 /* A queue's turn ends when the commit is full. */
@@ -214,8 +210,10 @@ static void take_late_jobs(struct core *core)
     for (uint32_t i = 0; i < DUE_SLICE && can_take_late_job(core); i++) {
         struct queue *queue = CONTAINER_OF(core->late_queues.next, struct queue, late_link);
         struct job *job = CONTAINER_OF(queue->late.next, struct job, link);
-        core->rewritten.due += job->head.args_bytes;
-        if (core->rewritten.due >= SLICE_ARGS_BYTES) {
+        pace_add_job(&core->pace, core_batch(core), core->now_ms);
+        if (job->head.args_bytes > SMALL_ARGS_BYTES)
+            core->rewritten.due += job->head.args_bytes;
+        if (!can_take_late_job(core)) {
             list_remove(&queue->late_link);
             list_push_back(&core->late_queues, &queue->late_link);
         }
@@ -225,6 +223,7 @@ static void take_late_jobs(struct core *core)
 
 void due_tick(struct core *core)
 {
+    pace_tick(&core->pace, core->now_ms);
     take_due_jobs(core, &core->due, core_smooth_ms(core));
     take_due_jobs(core, &core->due_at, core->wall_ms);
     take_late_jobs(core);

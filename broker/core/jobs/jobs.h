@@ -21,7 +21,7 @@ enum place {
     PLACE_OUT,      /* granted to a session */
     PLACE_DOUBT,    /* may have been handed out before the broker started */
     PLACE_DUE,      /* scheduled, and due soon */
-    PLACE_LATE,     /* scheduled and due, but waiting for a commit with room for its args */
+    PLACE_LATE,     /* scheduled and due, but waiting for a commit with room for it */
     PLACE_STOPPING, /* ended, but its run has not stopped at the worker yet */
     PLACE_COUNT
 };

@@ -5,7 +5,7 @@ muster_unit(
   core_crowd
   core/clients/dones core/clients/waits core/inspect/explain core/inspect/health
   core/inspect/worker_health core/jobs/due core/jobs/failure_handlers
-  core/jobs/group_limits core/jobs/job_states core/jobs/mixed core/jobs/overdue
+  core/jobs/group_limits core/jobs/job_states core/jobs/mixed core/jobs/overdue core/jobs/pace
   core/jobs/limiter core/jobs/marks core/jobs/start_failures core/jobs/unblock core/jobs/window
   core/requests/cancel_all core/requests/figures core/requests/questions core/restart
   core/schedules/schedules)

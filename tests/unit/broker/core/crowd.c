@@ -159,7 +159,7 @@ void crowd_hello(struct crowd *c, uint32_t slots, uint32_t credit)
     crowd_return(c, slots, credit);
 }
 
-void crowd_complete(struct crowd *c, uint32_t count)
+void crowd_end(struct crowd *c, uint32_t count, enum outcome outcome)
 {
     static struct result_text texts[BATCH_JOBS_MAX];
     if (count > c->held_count)
@@ -167,7 +167,7 @@ void crowd_complete(struct crowd *c, uint32_t count)
     if (count > BATCH_JOBS_MAX)
         count = BATCH_JOBS_MAX;
     for (uint32_t i = 0; i < count; i++)
-        texts[i] = (struct result_text){.id = c->held[i], .run = c->runs[i]};
+        texts[i] = (struct result_text){.id = c->held[i], .run = c->runs[i], .outcome = outcome};
     c->held_count -= count;
     memmove(c->held, c->held + count, c->held_count * sizeof c->held[0]);
     memmove(c->runs, c->runs + count, c->held_count * sizeof c->runs[0]);
@@ -176,4 +176,9 @@ void crowd_complete(struct crowd *c, uint32_t count)
     harness_step(&c->h, &e);
     event_release(&e);
     harness_settle(&c->h);
+}
+
+void crowd_complete(struct crowd *c, uint32_t count)
+{
+    crowd_end(c, count, OUTCOME_COMPLETED);
 }

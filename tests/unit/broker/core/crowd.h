@@ -42,7 +42,8 @@ void crowd_hello(struct crowd *c, uint32_t slots, uint32_t credit);
 /* On a new connection, listing all that it holds, in parts. */
 void crowd_return(struct crowd *c, uint32_t slots, uint32_t credit);
 void crowd_credit(struct crowd *c, uint32_t credit);
-/* It completes up to `count` of the jobs that it holds. */
+/* It ends up to `count` of the jobs that it holds. */
+void crowd_end(struct crowd *c, uint32_t count, enum outcome outcome);
 void crowd_complete(struct crowd *c, uint32_t count);
 
 #endif

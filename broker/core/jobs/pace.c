@@ -1,0 +1,61 @@
+/* pace.c: sizes the limit for due jobs from the duration of commits. */
+#include "broker/core/jobs/pace.h"
+
+#include "proto/base/compare.h"
+
+/* A commit of this size takes as long as its sync, on any disk. */
+#define SMALL_COMMIT_BYTES (64u << 10)
+#define FIRST_LIMIT        8 /* so few jobs make a small commit, which measures the sync */
+/* Even if other work keeps the commits long, due jobs must get their turn. */
+#define LEAST_LIMIT 128
+#define PAUSE_MS    1000 /* without due jobs, after which a burst is over */
+
+/* How long a job may wait, in addition to the syncs of its own commit and the previous one. */
+#define TARGET_MS      150
+#define SYNCS_PER_WAIT 8
+
+/* A cloud volume is fast until it has used up its saved operations, so the limit grows in steps
+ * that it can take afterwards, too. If syncs are slow, everybody waits anyway, and only large
+ * commits get anywhere. */
+#define STEP_JOBS             32
+#define STEP_JOBS_PER_SYNC_MS 30
+
+void pace_tick(struct pace *pace, uint64_t now_ms)
+{
+    if (pace->uncommitted > 0 || now_ms < pace->expires_ms)
+        return;
+    pace->limit = FIRST_LIMIT;
+    pace->small_us = UINT64_MAX;
+}
+
+void pace_add_job(struct pace *pace, struct batch *b, uint64_t now_ms)
+{
+    if (b->due_jobs++ == 0)
+        b->due_since_ms = now_ms;
+    pace->uncommitted++;
+}
+
+/* How many uncommitted jobs would have made the wait as long as it may be. */
+static uint64_t jobs_at_target(const struct pace *pace, uint64_t waited_ms)
+{
+    uint64_t syncs_ms = SYNCS_PER_WAIT * pace->sync_us / 1000;
+    if (waited_ms <= syncs_ms)
+        return UINT64_MAX;
+    return pace->uncommitted * TARGET_MS / (waited_ms - syncs_ms);
+}
+
+void pace_on_commit(struct pace *pace, const struct batch *b, uint64_t now_ms)
+{
+    if (b->commit_bytes > 0 && b->commit_bytes <= SMALL_COMMIT_BYTES) {
+        pace->sync_us = min_u64(pace->small_us, b->commit_us);
+        pace->small_us = b->commit_us;
+    }
+    if (b->due_jobs == 0)
+        return;
+    uint64_t waited_ms = now_ms - b->due_since_ms;
+    uint64_t step = STEP_JOBS + STEP_JOBS_PER_SYNC_MS * pace->sync_us / 1000;
+    uint64_t limit = min_u64(pace->uncommitted + step, jobs_at_target(pace, waited_ms));
+    pace->limit = max_u64(limit, LEAST_LIMIT);
+    pace->uncommitted -= b->due_jobs;
+    pace->expires_ms = now_ms + PAUSE_MS;
+}
