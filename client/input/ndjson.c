@@ -265,13 +265,13 @@ static void reword_json_error(char *why, size_t why_size, bool body)
     const struct {
         const char *parser, *ours;
     } rows[] = {
-        {"end of file expected near '{'",
+        {"expected nothing after the value, found '{'",
          body ? "unexpected second object; put each job on its own line (with curl, use "
                 "--data-binary)"
               : "unexpected second object; put each job on its own line"},
-        {"end of file expected near ','",
+        {"expected nothing after the value, found ','",
          "unexpected comma after the object; each line must contain only one object"},
-        {"string or '}' expected near '\''", "JSON needs double quotes"},
+        {"expected a key in double quotes, found \"'\"", "JSON needs double quotes"},
     };
     if (strncmp(why, only_line, sizeof only_line - 1) == 0)
         memmove(why, why + sizeof only_line - 1, strlen(why) - sizeof only_line + 2);

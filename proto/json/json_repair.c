@@ -4,7 +4,8 @@
 #include "proto/base/limits.h"
 #include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
-#include "proto/json/json_direct.h"
+#include "proto/json/json_parse.h"
+#include "proto/json/json_string.h"
 
 #define BIG_INTEGER_DIGITS 19 /* shorter integers fit into 64 bits */
 
@@ -103,34 +104,22 @@ static bool is_word_character(uint8_t c)
  * of memory is recorded in `out`. */
 static bool is_number_out_of_range(struct slice word, struct buf *out)
 {
-    json_error_t problem = {0};
-    uint64_t large;
-    json_t *number;
-
-    if (slice_is(word, "NaN") || slice_is(word, "Infinity") || slice_is(word, "-Infinity"))
-        return true;
-    if (word.data[0] != '-' && (word.data[0] < '0' || word.data[0] > '9'))
-        return false;
-    int error = json_load(word, JSON_DECODE_ANY, &number, &problem);
-    json_decref(number);
-    if (error == MUSTER_ENOMEM)
-        out->error = error;
-    return error == MUSTER_EINVAL && json_error_code(&problem) == json_error_numeric_overflow &&
-           !json_is_large((const char *)word.data, word.len, &large);
+    return slice_is(word, "NaN") || slice_is(word, "Infinity") || slice_is(word, "-Infinity") ||
+           json_number_overflows(word, out);
 }
 
-static size_t word_length(struct slice s)
+size_t json_word_length(struct slice text)
 {
     size_t len = 0;
 
-    while (len < s.len && is_word_character(s.data[len]))
+    while (len < text.len && is_word_character(text.data[len]))
         len++;
     return len;
 }
 
 static void copy_word_quoting_overflow(struct repairer *r)
 {
-    size_t len = word_length(r->left);
+    size_t len = json_word_length(r->left);
     bool quoted = is_number_out_of_range(slice_of(r->left.data, len), r->out);
     if (quoted)
         (void)buf_append(r->out, "\"", 1);
@@ -202,7 +191,7 @@ int json_big_ints_to_floats(struct slice text, struct buf *out)
     struct repairer r = {text, out, 0};
 
     while (r.left.len && !out->error) {
-        size_t len = word_length(r.left);
+        size_t len = json_word_length(r.left);
         bool out_of_range =
             len >= BIG_INTEGER_DIGITS && is_number_out_of_range(slice_of(r.left.data, len), out);
 

@@ -18,7 +18,7 @@ int json_big_ints_to_floats(struct slice text, struct buf *out) MUSTER_MUSTCHECK
 /* Returns the position after the string that begins at `at`; past the end of the text if the string
  * does not end. */
 size_t json_string_end(const char *text, size_t len, size_t at);
-/* Whether the digits are an integer from 2^63 to 2^64-1. */
-bool json_is_large(const char *digits, size_t len, uint64_t *ret);
+/* Returns the length of the number, literal or other unquoted word that the text starts with. */
+size_t json_word_length(struct slice text);
 
 #endif

@@ -7,7 +7,7 @@
 #include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
 #include "proto/json/json_big_int.h"
-#include "proto/json/json_direct.h"
+#include "proto/json/json_string.h"
 #include "proto/wire/wire.h"
 
 #define TREE_TEXT_MAX ((size_t)1 << 30) /* larger than the text of any frame */

@@ -21,7 +21,7 @@ function(muster_fuzzer name)
 endfunction()
 
 muster_fuzzer(cron muster_cron)
-muster_fuzzer(json muster_proto)
+muster_fuzzer(json json_reference)
 muster_fuzzer(rows muster_rows muster_input PkgConfig::ZLIB
               -Wl,--wrap=read,--wrap=decoder_read_more)
 muster_fuzzer(wire muster_run muster_schedules)

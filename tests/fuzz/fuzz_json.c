@@ -1,9 +1,9 @@
-/* fuzz_json.c: parses the input as JSON text, with both strict readers and the lenient ones, and as
- * a msgpack value. */
+/* fuzz_json.c: parses the input as JSON text, with the strict reader, the lenient ones and the
+ * reference, and as a msgpack value. */
 #include "proto/base/wire_read.h"
 #include "proto/json/json.h"
-#include "proto/json/json_direct.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/json_reference.h"
 
 #define MAX_BYTES  (1 << 20)
 #define GROWTH_MAX 32 /* more than JSON_GROWTH: keys that are not strings are escaped again */
@@ -36,18 +36,10 @@ static void check_round_trip(struct slice value)
     buf_fini(&text);
 }
 
-static int parse_json_by_tree(const char *text, size_t len, struct buf *out, char *why,
-                              size_t why_size)
-{
-    return json_tree_to_msgpack(slice_of(text, len), out, why, why_size);
-}
-
 static void check_as_json(struct slice text)
 {
-    struct buf exact = parse_json_with(json_to_msgpack, text),
-               by_tree = parse_json_with(parse_json_by_tree, text);
-    CHECK(slice_eq(buf_slice(&exact), buf_slice(&by_tree)));
-    buf_fini(&by_tree);
+    CHECK(json_agrees_with_reference(text, MAX_BYTES));
+    struct buf exact = parse_json_with(json_to_msgpack, text);
     CHECK(!exact.len || (json_least(text) <= exact.len && !json_is_unterminated(text)));
     reader *const lenient[] = {json_to_msgpack_near, json_to_msgpack_wide};
     for (size_t i = 0; i < 2; i++) {

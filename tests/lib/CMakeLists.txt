@@ -5,6 +5,9 @@ target_link_libraries(fake_broker PUBLIC muster_proto PkgConfig::ZMQ PkgConfig::
 add_library(store_mem STATIC store_mem.c)
 target_link_libraries(store_mem PUBLIC muster_store PRIVATE muster_flags)
 
+add_library(json_reference STATIC json_reference.c)
+target_link_libraries(json_reference PUBLIC muster_proto PRIVATE muster_flags)
+
 # Programs that link these have the named functions wrapped.
 add_library(sweep STATIC sweep.c)
 target_link_libraries(sweep PUBLIC muster_base PRIVATE muster_flags)

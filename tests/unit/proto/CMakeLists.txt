@@ -1,4 +1,5 @@
-muster_unit("muster_proto;sweep" json/json json/json_direct wire/vectors)
+muster_unit("muster_proto;sweep" json/json wire/vectors)
+muster_unit(json_reference json/json_parse)
 muster_unit(muster_proto base/text/utf8 base/value_cut base/wire_read wire/msg wire/wire)
 muster_unit(
   muster_base

@@ -68,19 +68,6 @@ static void test_round_trips(void **state)
     round_trip("1E2", "100.0");
 }
 
-/* Strings that look as the masks of large integers do are still strings. */
-static void test_masks(void **state)
-{
-    (void)state;
-    static const char *const same[] = {
-        "[\"~~~~1y2p0ij32e8e7\",18446744073709551615,\"}}}}}1y2p0ij32e8e7\",9223372036854775808]",
-        "{\"~~~~1y2p0ij32e8e7\":18446744073709551615,\"x\\\"\":\"18446744073709551615\\\\\"}"};
-    for (size_t i = 0; i < sizeof same / sizeof same[0]; i++)
-        round_trip(same[i], same[i]);
-    round_trip("[9223372036854775808,\"\\u007e~~~1y2p0ij32e8e7\",\"~\\u007E~~1y2p0ij32e8e7\"]",
-               "[9223372036854775808,\"~~~~1y2p0ij32e8e7\",\"~~~~1y2p0ij32e8e7\"]");
-}
-
 static void refused(const char *text, size_t len, const char *reason)
 {
     char why[200] = "";
@@ -100,24 +87,35 @@ static void test_refuses(void **state)
     static const struct {
         const char *text, *reason;
     } rows[] = {
-        {"", "line 1"},
-        {"[1,", "line 1, column 3"},
-        {"{\"a\":1,\n\"a\":2}", "line 2"},
-        {"[18446744073709551616]", "too big integer"},
-        {"[-9223372036854775809]", "too big"},
-        {"1e999", "overflow"},
-        {"NaN", "NaN"},
-        {"[1] 2", "end of file"},
-        {"{18446744073709551615:1}", "2^63-1"},
-        {"[18446744073709551615,", "line 1"},
-        {"018446744073709551615", "line 1"},
-        {"'a'", "line 1"},
-        {"\"\xff\"", "byte 0xff is not UTF-8"},
-        {"\"\\ud800\"", "line 1"},
+        {"", "line 1, column 1: expected a value, found the end of the text"},
+        {"[1,", "line 1, column 4: expected a value, found the end of the text"},
+        {"[1 2]", "column 4: expected ',' or ']', found '2'"},
+        {"{\"a\":1 \"b\":2}", "column 8: expected ',' or '}', found \"b\""},
+        {"{\"a\":1,}", "column 8: expected a key in double quotes, found '}'"},
+        {"{\"a\":1,\n \"\\u0061\":2}", "line 2, column 2: duplicate key \"\\u0061\""},
+        {"{\"a\\u0000\":1}", "column 2: the key \"a\\u0000\" contains \\u0000"},
+        {"[18446744073709551616]", "column 2: '18446744073709551616' overflows a 64-bit integer"},
+        {"[-9223372036854775809]", "column 2: '-9223372036854775809' overflows a 64-bit integer"},
+        {"1e999", "column 1: '1e999' overflows a 64-bit float"},
+        {"[1.]", "column 2: '1.' is not a valid number"},
+        {"NaN", "column 1: expected a value, found 'NaN'"},
+        {"[1] 2", "column 5: expected nothing after the value, found '2'"},
+        {"{18446744073709551615:1}", "column 2: expected a key in double quotes"},
+        {"[18446744073709551615,", "line 1, column 23"},
+        {"018446744073709551615", "column 1: '018446744073709551615' is not a valid number"},
+        {"'a'", "column 1: expected a value, found \"'\""},
+        {"\"\xff\"", "column 2: byte 0xff is not UTF-8"},
+        {"\"\\ud800\"", "column 2: '\\ud800' is only half of a character"},
+        {"\"C:\\data\"", "column 4: invalid escape in '\\data'; write a backslash as \\\\"},
+        {"\"\u00e9", "column 3: expected a closing quote, found the end of the text"},
+        {"\"a\nb\"", "line 1, column 3: line break in a string"},
+        {"\"a\tb\"",
+         "column 3: unexpected control character; inside a string, write it as \\u0009"},
+        {"1 \"\u20ac\u20ac\u20ac\u20ac\u20ac\u20ac\u20ac\u20ac\u20ac\"", "\u20ac..."},
         {"{\u201ca\u201d:1}", "line 1, column 2: U+201C (left double quotation mark) is not"},
         {"{\"\u201c\u00e9\":\n \u20131}", "line 2, column 2: U+2013 (en dash) is not allowed"},
         {"{\"a\":\u00a01}", "column 6: U+00A0 (no-break space) is not allowed here; write a space"},
-        {"{\"\u201c\" 1, \u2013}", "expected near '1'"}};
+        {"{\"\u201c\" 1, \u2013}", "column 6: expected ':' after the key, found '1'"}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         refused(rows[i].text, strlen(rows[i].text), rows[i].reason);
     refused("1\0", 2, "NUL");
@@ -196,7 +194,8 @@ static void test_near(void **state)
         {"{\"a\":18446744073709551615,\"a\":[9223372036854775808]}",
          "{\"a\":[9223372036854775808]}", "duplicate"},
         {"[18446744073709551616,18446744073709551615,-9223372036854775809,-1]",
-         "[\"18446744073709551616\",18446744073709551615,\"-9223372036854775809\",-1]", "too big"},
+         "[\"18446744073709551616\",18446744073709551615,\"-9223372036854775809\",-1]",
+         "overflows"},
         {"{\"x\":1e999,\"y\":1e9}", "{\"x\":\"1e999\",\"y\":1000000000.0}", "overflow"},
         {"[NaN,Infinity,-Infinity,null]", "[\"NaN\",\"Infinity\",\"-Infinity\",null]", "NaN"},
         {"\"a\tb\"", "\"a\\tb\"", "line 1"},
@@ -276,7 +275,7 @@ static void test_bounds(void **state)
     memset(text + 33, ']', 33);
     refused(text, 66, "32 deep");
     memset(text, '[', sizeof(text));
-    refused(text, sizeof(text), "depth");
+    refused(text, sizeof(text), "column 33: arrays and objects are nested more than 32 deep");
     buf_reset(&out);
     memset(text, 'a', 200);
     text[0] = text[199] = '"';
@@ -436,6 +435,7 @@ static void test_no_memory(void **state)
 {
     static const char packed[] = "\x83\xa1k\x93\x01\xc4\x01x\xa2\xff!\x07\xc0\x91\x01"
                                  "\xcf\xff\xff\xff\xff\xff\xff\xff\xff";
+    static char many_keys[2048];
     static const struct {
         int (*run)(const char *, struct buf *);
         const char *input;
@@ -443,11 +443,17 @@ static void test_no_memory(void **state)
         {convert, "{\"a\": [1, 2.5, \"a text for which the parser's buffer grows\"], \"b\": {}}"},
         {convert, "[\"its end is hit\", 123456789012345678, 18446744073709551615]"},
         {convert_near, "{\"a\": [NaN, \"\\ud800\", 123456789012345678901234567890]}"},
+        {convert_near, "{\"a\": 1, \"b\": 1e3, \"a\": 2}"},
+        {convert, many_keys},
         {convert_wide, "[123456789012345678901234567890]"},
         {print, packed},
         {print_tree, packed},
     };
     (void)state;
+    for (size_t n = 0, len = 0; n < 200; n++) /* each key replaces the closing brace */
+        len += (size_t)snprintf(many_keys + len, sizeof many_keys - len, "%c\"%zu\":0}",
+                                n ? ',' : '{', n) -
+               1;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct buf right, out;
         buf_init(&right, 1 << 20);
@@ -467,14 +473,21 @@ static void test_no_memory(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_round_trips),  cmocka_unit_test(test_masks),
-        cmocka_unit_test(test_refuses),      cmocka_unit_test(test_near),
-        cmocka_unit_test(test_near_is_deep), cmocka_unit_test(test_near_refuses),
-        cmocka_unit_test(test_open),         cmocka_unit_test(test_bounds),
-        cmocka_unit_test(test_exec_rules),   cmocka_unit_test(test_to_json_refuses),
-        cmocka_unit_test(test_tree),         cmocka_unit_test(test_encodings),
-        cmocka_unit_test(test_least),        cmocka_unit_test(test_printed_trees),
-        cmocka_unit_test(test_late_mistake), cmocka_unit_test(test_no_memory),
+        cmocka_unit_test(test_round_trips),
+        cmocka_unit_test(test_refuses),
+        cmocka_unit_test(test_near),
+        cmocka_unit_test(test_near_is_deep),
+        cmocka_unit_test(test_near_refuses),
+        cmocka_unit_test(test_open),
+        cmocka_unit_test(test_bounds),
+        cmocka_unit_test(test_exec_rules),
+        cmocka_unit_test(test_to_json_refuses),
+        cmocka_unit_test(test_tree),
+        cmocka_unit_test(test_encodings),
+        cmocka_unit_test(test_least),
+        cmocka_unit_test(test_printed_trees),
+        cmocka_unit_test(test_late_mistake),
+        cmocka_unit_test(test_no_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -133,8 +133,8 @@ static void faults_name_the_option(void **state)
                      MUSTER_EINVAL);
     assert_string_equal(why, "--run-timeout must be at least 1ms, not \"0s\"");
     assert_int_equal(READ("a", "--every", "5m", "--kind", "x", "--args", "{a: 1}"), MUSTER_EINVAL);
-    assert_string_equal(why, "--args is not valid JSON: line 1, column 2: string or '}' expected "
-                             "near 'a' (a string needs quotes: '\"text\"')");
+    assert_string_equal(why, "--args is not valid JSON: line 1, column 2: expected a key in "
+                             "double quotes, found 'a' (a string needs quotes: '\"text\"')");
     assert_int_equal(READ("a", "--cron", "0 9 * * *", "--kind", "x", "--timezone", "Asia/Tokio"),
                      MUSTER_EINVAL);
     assert_string_equal(why, "--timezone: time zone \"Asia/Tokio\" not found in "

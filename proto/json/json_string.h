@@ -1,19 +1,11 @@
-/* json_direct.h: the quick way between JSON and msgpack, for ordinary values. Only for json*.c and
- * their tests. */
-#ifndef PROTO_JSON_JSON_DIRECT_H
-#define PROTO_JSON_JSON_DIRECT_H
+/* json_string.h: reads parts of JSON strings. Only for json*.c and their tests. */
+#ifndef PROTO_JSON_JSON_STRING_H
+#define PROTO_JSON_JSON_STRING_H
 
-#include "proto/base/buf.h"
+#include "proto/base/slice.h"
 #include "proto/base/text/text.h"
 
 #define JSON_UNICODE_ESCAPE_BYTES 6u /* \uXXXX */
-
-/* Appends the same bytes as json_tree_to_msgpack(), and returns true. Returns false, with `out` as
- * before, if the text is wrong or unusual, or if the value does not fit. */
-bool json_direct_to_msgpack(struct slice text, struct buf *out);
-/* Like json_to_msgpack(), but always through a jansson tree, which is slower and handles every
- * case. */
-int json_tree_to_msgpack(struct slice text, struct buf *out, char *why, size_t why_size);
 
 /* Returns the UTF-16 unit of the \uXXXX at the start of `text`, or -1 if there is none. */
 static inline int32_t json_parse_unicode_escape(struct slice text)
