@@ -7,7 +7,6 @@
 #include "broker/model/arrived_expired.h"
 #include "proto/base/limits.h"
 #include "proto/json/json.h"
-#include "proto/json/json_repair.h"
 #include "proto/model/backoff.h"
 #include "proto/wire/option_fields.h"
 
@@ -17,11 +16,10 @@
 
 /* The most bytes of JSON for a byte of msgpack: PostgreSQL writes "false, " for one byte. */
 #define JSON_PER_BYTE 8
-/* How much of max-memory a byte of JSON needs, and a parsed value, which takes up to 300 bytes.
- * Several copies exist at once, beside all else in the broker. */
-#define MEMORY_PER_BYTE  16
-#define MEMORY_PER_VALUE 1024
-#define WAITED_STEP_MS   10 /* jobs submitted within this time share a SUBMIT and its delay */
+/* How much of max-memory a byte of JSON needs. Several copies exist at once, beside all else in the
+ * broker. */
+#define MEMORY_PER_BYTE 16
+#define WAITED_STEP_MS  10 /* jobs submitted within this time share a SUBMIT and its delay */
 
 static struct buf *const *list_draft_buffers(struct draft *d, struct buf *ret[BUFFERS])
 {
@@ -42,8 +40,7 @@ void draft_init(struct draft *d, uint64_t max_payload, uint64_t max_memory)
 {
     struct buf *all[BUFFERS];
     *d = (struct draft){.args_max =
-                            min_as_u32(max_payload * JSON_PER_BYTE, max_memory / MEMORY_PER_BYTE),
-                        .values_max = min_as_u32(max_payload, max_memory / MEMORY_PER_VALUE)};
+                            min_as_u32(max_payload * JSON_PER_BYTE, max_memory / MEMORY_PER_BYTE)};
     for (int i = 0; i < BUFFERS; i++)
         buf_init(list_draft_buffers(d, all)[i], VALUE_MAX);
 }
@@ -227,32 +224,10 @@ static int begin_draft(struct draft *d, const struct inbox_row *row, char *why, 
                : 0;
 }
 
-/* Counts the nested values without parsing them: each is the first of its array or object, or
- * follows a comma. */
-static size_t count_json_values(struct slice json)
-{
-    const char *text = (const char *)json.data;
-    size_t count = 0;
-    char before = 0;
-    for (size_t at = 0; at < json.len;) {
-        char c = text[at];
-        if (c == ',' || (before == '[' && c != ']') || (before == '{' && c != '}'))
-            count++;
-        before = c;
-        at = c == '"' ? json_string_end(text, json.len, at) : at + 1;
-    }
-    return count;
-}
-
 static int args_to_msgpack(struct draft *d, struct slice json, char *why, size_t why_size)
 {
     char problem[200] = "";
     buf_reset(&d->one);
-    if (json.len > d->values_max && count_json_values(json) > d->values_max) {
-        snprintf(why, why_size, "args: more than %u values are beyond max-payload or max-memory",
-                 d->values_max);
-        return MUSTER_ETOOBIG;
-    }
     int error =
         json_to_msgpack_wide((const char *)json.data, json.len, &d->one, problem, sizeof problem);
     if (error)

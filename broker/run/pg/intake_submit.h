@@ -10,7 +10,7 @@
 
 /* A SUBMIT that is being made: jobs of one kind, with the same options. */
 struct draft {
-    uint32_t args_max, values_max; /* limits for a job's args: bytes of JSON, and values */
+    uint32_t args_max; /* the most bytes of JSON for a job's args */
     uint32_t count;
     uint64_t waited_ms;
     uint64_t expires_in_ms;  /* as submitted; 0: not given */

@@ -54,7 +54,7 @@ class Wrong(Rows):
             ("args", "''", "args"), ("args", "'{\"a\": é'", "args"), ("args", "'1e999'", "args"),
             ("args", "repeat('[', 5000)", "args"),
             ("args", "repeat('1', 9000)", "9000 bytes of JSON"),
-            ("args", "'[' || repeat('{},', 2000) || '1]'", "more than 1024 values")]
+            ("args", "'[' || repeat('{},', 2000) || '1]'", "1024 .max-payload")]
         self.insert_bad_and_good_rows(cases)
         self.sql("INSERT INTO muster.inbox (since, kind, args, key, options) SELECT t, 'k', '1', t,"
                  " '{\"delay\": 1}' FROM unnest('{infinity, -infinity}'::timestamptz[]) t;"
@@ -74,9 +74,10 @@ class Wrong(Rows):
         self.assertTrue(job["args"] == LARGEST_TEXT)
 
     def test_args_within_max_payload_do_not_exhaust_the_memory(self):
-        cases = [("args", "'[' || repeat('{}, ', 3000000) || '1]'", "values.*max-memory"),
-                 ("args", "repeat(repeat(' ', 1000), 40000) || '1'", "bytes.*max-memory")]
+        cases = [("args", "repeat(repeat(' ', 1000), 40000) || '1'", "bytes.*max-memory")]
         self.insert_bad_and_good_rows(cases)
+        self.sql("INSERT INTO muster.inbox (kind, args, key, options) VALUES"
+                 " ('many', '[' || repeat('{}, ', 3000000) || '1]', 'many', '{}')")
         self.cluster.start_broker(max_payload="64MiB", max_memory="512MiB")
         self.assert_only_bad_refused(cases)
 
