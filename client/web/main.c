@@ -59,6 +59,7 @@ static int open_http_server(struct web *w, char *why, size_t why_size)
         .web = w,
         .max_connections = w->options.max_connections,
         .idle_ms = w->options.idle_ms,
+        .body_wait_ms = w->options.timeout_ms,
         .check_body_size = body_limit_check,
         .begin = routes_on_headers,
         .handle = routes_handle,

@@ -310,6 +310,10 @@ void routes_answer_error(struct request *r, int error)
     else if (error == MUSTER_ENOBROKER)
         answer_broker_error(r, error, NULL,
                             "cannot check the body size against the broker's max-payload");
+    else if (error == MUSTER_ETIMEOUT) /* 504 would say that the request may have taken effect */
+        answer_problem(r, MUSTER_EBUSY,
+                       "this server is busy with other large requests, and did not process this "
+                       "one; try again");
     else if (error == MUSTER_EINVAL)
         answer_problem(r, error,
                        "invalid URL: at most %d parameters are allowed, and %% must be followed by "

@@ -10,7 +10,6 @@
 
 #define MIN_BYTES_PER_MS 1 /* minimum speed for sending a body; slower clients are disconnected */
 #define SEND_MS          120000 /* for reading an answer, except streams */
-#define STALE_MS         1000 /* grace for clients that close their sending side, and still wait */
 
 void connection_set_phase(struct list *peers, struct connection *p, enum connection_phase phase)
 {
@@ -26,12 +25,12 @@ void connection_hang_up(const struct connection *p)
     (void)shutdown(p->fd, SHUT_RDWR);
 }
 
-bool connection_is_abandoned(const struct connection *p)
+bool connection_is_abandoned(const struct connection *p, uint64_t grace_ms)
 {
     struct tcp_info info;
     socklen_t size = sizeof info;
     return !getsockopt(p->fd, IPPROTO_TCP, TCP_INFO, &info, &size) &&
-           info.tcpi_state != TCP_ESTABLISHED && info.tcpi_last_data_recv >= STALE_MS;
+           info.tcpi_state != TCP_ESTABLISHED && info.tcpi_last_data_recv >= grace_ms;
 }
 
 void connections_close_oldest_idle(struct list *peers)

@@ -25,8 +25,8 @@ struct connection {
 void connection_set_phase(struct list *peers, struct connection *p, enum connection_phase phase);
 /* Shuts the connection down. The owner of the descriptor notices and closes it. */
 void connection_hang_up(const struct connection *p);
-/* Whether the client has hung up while its request was waiting to be read. */
-bool connection_is_abandoned(const struct connection *p);
+/* Whether the client has hung up, at least `grace_ms` after the last data that it sent. */
+bool connection_is_abandoned(const struct connection *p, uint64_t grace_ms);
 /* Closes the connection that has been idle for longest, if there is one. */
 void connections_close_oldest_idle(struct list *peers);
 /* Closes connections that are slow, gone, or silent for more than `idle_ms`. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "client/web/http/connections.h"
+#include "client/web/http/large_bodies.h"
 #include "client/web/http/linger.h"
 #include "client/web/http/query.h"
 #include "proto/base/text/words.h"
@@ -25,6 +26,7 @@
 #define BODIES_BYTES   (256u << 20) /* for the bodies of all requests */
 #define ANSWERS_BYTES  (128u << 20) /* for all answers that clients have not read yet */
 #define ANSWER_SMALL   65536        /* answers up to this size are always possible */
+#define STALE_MS       1000 /* grace for clients that close their sending side, and still wait */
 #define STREAM_BLOCK   16384
 #define TURNS_MAX      8
 #define SPARE          16 /* connections kept free for new clients */
@@ -41,6 +43,7 @@ struct exchange {
     bool begun, body_complete, suspended, revoked;
     uint64_t dropped;
     struct buf body;
+    struct body_turn turn;
     size_t answer;    /* the answer's size in bytes */
     const char *host; /* the host, if the request line has an absolute URL; or NULL */
     char *text;       /* the URL of the request line, split and decoded */
@@ -51,6 +54,7 @@ struct http {
     struct http_options options;
     struct list peers, exchanges;
     struct lingering linger;
+    struct large_bodies large;
     size_t connection_count, open;
     uint64_t bodies, answers; /* total in bytes */
     int fd, listener;
@@ -91,12 +95,6 @@ static void on_connection(void *user, struct MHD_Connection *connection, void **
     }
 }
 
-void http_tick(struct http *h, uint64_t now_ms)
-{
-    connections_close_stalled(&h->peers, h->options.idle_ms, now_ms);
-    linger_close_expired(&h->linger, now_ms);
-}
-
 /* ---- a request comes and goes ---- */
 
 static void *on_request_line(void *user, const char *uri, struct MHD_Connection *connection)
@@ -116,8 +114,16 @@ static void *on_request_line(void *user, const char *uri, struct MHD_Connection 
     e->text = text;
     e->request.web = h->options.web;
     e->request.name = "";
+    e->turn.request = &e->request;
     list_push_back(&h->exchanges, &e->link);
     return e;
+}
+
+static void free_body(struct exchange *e)
+{
+    e->http->bodies -= e->body.cap;
+    buf_fini(&e->body);
+    large_bodies_end_turn(&e->http->large, &e->turn);
 }
 
 static void on_request_completed(void *user, struct MHD_Connection *connection, void **context,
@@ -137,10 +143,9 @@ static void on_request_completed(void *user, struct MHD_Connection *connection, 
     list_remove(&e->link);
     if (e->begun && !(e->fill && e->request.endless))
         h->open--;
-    h->bodies -= e->body.cap;
     h->answers -= e->answer;
     connection_set_phase(&h->peers, e->peer, CONNECTION_WAITS);
-    buf_fini(&e->body);
+    free_body(e);
     free(e->text);
     free(e);
     *context = NULL;
@@ -364,6 +369,15 @@ static int buffer_body_part(struct exchange *e, struct slice part)
     return error;
 }
 
+/* The rest of the body is still read and dropped, since most clients read no answer before they
+ * have sent everything. */
+static void refuse_waiting_body(struct request *r)
+{
+    struct exchange *e = exchange_of(r);
+    bool stopping = e->http->listener < 0;
+    refuse_request(e, stopping ? MUSTER_ESHUTDOWN : MUSTER_ETIMEOUT);
+}
+
 static enum MHD_Result on_body_part(struct exchange *e, const char *data, size_t *size)
 {
     struct request *r = &e->request;
@@ -371,8 +385,11 @@ static enum MHD_Result on_body_part(struct exchange *e, const char *data, size_t
     size_t taken = part.len;
     if (e->status) {
         e->dropped += part.len;
+        free_body(e); /* others can use the memory while the rest arrives */
     } else if (r->on_body) {
         taken = r->on_body(r, part);
+    } else if (!large_bodies_may_read(&e->http->large, &e->turn, e->body.len + part.len)) {
+        taken = 0;
     } else {
         int error = buffer_body_part(e, part);
         if (error)
@@ -394,8 +411,12 @@ static void on_body_complete(struct exchange *e)
     struct request *r = &e->request;
     e->body_complete = true;
     connection_set_phase(&e->http->peers, e->peer, CONNECTION_OURS);
+    /* A client that gave up while it waited may have left its whole body in the network. */
+    if (e->turn.waited_ms && connection_is_abandoned(e->peer, 0))
+        refuse_waiting_body(r);
     if (e->status)
         return;
+    large_bodies_extend_turn(&e->turn);
     r->body = buf_slice(&e->body);
     if (r->on_body)
         (void)r->on_body(r, SLICE_EMPTY);
@@ -416,7 +437,7 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *connection,
         return MHD_NO;
     /* Drop a change whose client has hung up. It may have gone on through another server, and this
      * request would then come out of order. */
-    if (!e->begun && strcmp(method, "GET") != 0 && connection_is_abandoned(e->peer))
+    if (!e->begun && strcmp(method, "GET") != 0 && connection_is_abandoned(e->peer, STALE_MS))
         return MHD_NO;
     if (!e->begun)
         return on_headers(e, method);
@@ -470,6 +491,8 @@ int http_new(const struct http_options *options, struct http **ret, char *why, s
     h->options = *options;
     list_init(&h->peers);
     list_init(&h->exchanges);
+    list_init(&h->large.line);
+    h->large.wait_max_ms = options->body_wait_ms;
     struct listen_options where = {options->listen,     "--listen",   "http",
                                    options->may_listen, options->web, options->listen_fd};
     int error = listen_at(&where, &h->listener, h->url, sizeof h->url, why, why_size);
@@ -493,6 +516,7 @@ void http_stop_listening(struct http *h)
         return;
     (void)close(MHD_quiesce_daemon(h->daemon));
     h->listener = -1;
+    h->large.wait_max_ms = 0;
 }
 
 /* Wakes all connections first, since the library cannot stop while one is suspended. */
@@ -528,6 +552,13 @@ int http_fd(const struct http *h)
 int http_linger_fd(const struct http *h)
 {
     return h->linger.fd;
+}
+
+void http_tick(struct http *h, uint64_t now_ms)
+{
+    connections_close_stalled(&h->peers, h->options.idle_ms, now_ms);
+    linger_close_expired(&h->linger, now_ms);
+    large_bodies_tick(&h->large, now_ms, refuse_waiting_body);
 }
 
 bool http_run(struct http *h)

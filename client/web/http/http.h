@@ -56,12 +56,14 @@ struct http_options {
     const char *listen; /* HOST:PORT; with port *, any free one */
     struct web *web;
     uint64_t max_connections, idle_ms;
+    uint64_t body_wait_ms; /* how long a large body may wait for its turn */
     /* Returns 0 if a body may have this size, or else the error for `refuse`. */
     int (*check_body_size)(const struct web *w, uint64_t bytes);
     /* The headers have arrived. May answer; otherwise, the body is read and `handle` called. */
     void (*begin)(struct request *r);
     void (*handle)(struct request *r);
-    /* Must answer that the body is too large, or that there is no memory for it or the answer. */
+    /* Must answer that the body is too large, that there is no memory for it or the answer, or that
+     * it has waited too long for its turn (MUSTER_ETIMEOUT). */
     void (*refuse)(struct request *r, int error);
     /* Called last for each request, whether or not it was answered. */
     void (*end)(struct request *r);
@@ -83,11 +85,12 @@ int http_linger_fd(const struct http *h);
 /* Does what is possible without waiting. Returns true if it has to be called again immediately,
  * even if the descriptor is not readable. */
 bool http_run(struct http *h);
-/* Call regularly: closes silent and slow connections. */
+/* Call regularly: closes silent and slow connections, and lets large bodies take turns. */
 void http_tick(struct http *h, uint64_t now_ms);
 /* Ends the endless streams for which `is_valid` returns false. */
 void http_end_revoked_streams(struct http *h, bool (*is_valid)(const struct request *r));
-/* Stops accepting connections. Requests in progress are still served. */
+/* Stops accepting connections. Requests in progress are still served, but large bodies that have
+ * to wait are refused. */
 void http_stop_listening(struct http *h);
 /* Number of requests without a complete answer, not counting endless streams. */
 size_t http_open_request_count(const struct http *h);
