@@ -270,6 +270,8 @@ void routes_on_headers(struct request *r)
     else if (admission_check(r) && check_params(r) && check_content_encoding(r) &&
              r->route->body == ROUTE_UPLOAD)
         r->route->handle(r);
+    /* Some of these routes need no token, so their bodies must take neither memory nor a turn. */
+    r->ignores_body = r->route && r->route->body == ROUTE_NONE;
 }
 
 void routes_handle(struct request *r)

@@ -383,7 +383,7 @@ static enum MHD_Result on_body_part(struct exchange *e, const char *data, size_t
     struct request *r = &e->request;
     struct slice part = slice_of(data, *size);
     size_t taken = part.len;
-    if (e->status) {
+    if (e->status || r->ignores_body) {
         e->dropped += part.len;
         free_body(e); /* others can use the memory while the rest arrives */
     } else if (r->on_body) {

@@ -40,6 +40,7 @@ struct request {
     size_t param_count;
     uint64_t body_size; /* as announced by the client, or HTTP_UNKNOWN_SIZE */
     struct slice body;  /* complete when the handler is called; valid until the answer */
+    bool ignores_body;  /* set by `begin` if the handler needs no body, which is then dropped */
 
     /* For the handler: */
     void *state;

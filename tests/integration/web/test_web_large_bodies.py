@@ -144,6 +144,13 @@ class NoWaiting(TokenCase):
             self.open_raw_socket(head(LINE_BYTES, token=self.tokens["submit"]) + begin)
         self.assert_large_body_is_read()
 
+    def test_clients_without_a_token(self) -> None:
+        for line in "POST /v1/jobs", "GET /healthz":
+            peer = self.open_raw_socket(head(LINE_BYTES + 1, line) + b" " * LINE_BYTES)
+            self.assert_large_body_is_read()
+        peer.sendall(b" ")
+        self.assertIn(b" 200 ", peer.recv(4096))
+
 
 if __name__ == "__main__":
     main()
