@@ -1,14 +1,13 @@
 /* retain_history.c: decides which rows leave the history.
  *
- * A finished job of BullMQ holds its jobId, so jobs that BullMQ has removed must not push it out,
- * and neither must the empty rows that they leave behind. */
+ * A finished job may hold an idempotency key, so only other kept jobs push it out. Removed jobs do
+ * not, and neither do the empty rows that deleted, lapsed and evicted jobs leave behind. */
 #include "broker/store/inner.h"
 #include "broker/store/tables/history_row.h"
 #include "proto/base/compare.h"
 
-#define TURNOVER_MS  60000
-#define TRIM_ROWS    64 /* deleted in one commit, besides those that keep pace with new ones */
-#define ROWS_PER_JOB 4  /* of retain_jobs, at most, where empty rows are not compacted */
+#define TURNOVER_MS 60000
+#define TRIM_ROWS   64 /* deleted in one commit, besides those that keep pace with new ones */
 
 /* Even a full history keeps this many recently removed jobs, so that QueueEvents can read them. */
 #define REMOVED_JOBS  25000
@@ -22,25 +21,20 @@
 /* Compacting rows and then deleting them has to outpace writing them, hence the factor. */
 static uint64_t rows_per_commit(const struct history *h)
 {
-    if (h->has_bullmq)
-        return TRIM_ROWS + 4 * (h->next - h->next_before_commit);
-    return TRIM_ROWS + h->next - h->next_committed;
+    return TRIM_ROWS + 4 * (h->next - h->next_before_commit);
 }
 
-static bool exceeds_limits(const struct store *s, uint64_t jobs, uint64_t bytes)
-{
-    return jobs > s->options.retain_jobs || bytes > s->options.retain_bytes;
-}
-
-static bool has_too_many_kept(const struct store *s)
+static bool exceeds_retain_jobs(const struct store *s)
 {
     const struct history *h = &s->history;
-    const struct history_spare *spare = &h->spare_new;
-    if (h->has_bullmq)
-        return exceeds_limits(s, h->jobs_new - spare->removed_jobs,
-                              h->bytes_new - spare->removed_bytes - spare->empty_bytes);
-    return exceeds_limits(s, h->jobs_new, h->bytes_new) ||
-           (h->next - h->first_new) / ROWS_PER_JOB > s->options.retain_jobs;
+    return h->jobs_new - h->spare_new.removed_jobs > s->options.retain_jobs;
+}
+
+static bool exceeds_retain_bytes(const struct store *s)
+{
+    const struct history *h = &s->history;
+    uint64_t spare_bytes = h->spare_new.removed_bytes + h->spare_new.empty_bytes;
+    return h->bytes_new - spare_bytes > s->options.retain_bytes;
 }
 
 static int drop_oldest_rows(struct store *s)
@@ -50,7 +44,8 @@ static int drop_oldest_rows(struct store *s)
     uint64_t most = rows_per_commit(h);
     for (uint64_t n = 0; n < most && h->first_new < h->next; n++) {
         const struct history_row *info = history_row_at(h, h->first_new);
-        if (!has_too_many_kept(s) && info->jobs && info->newest_ms >= oldest_ms)
+        bool is_full = exceeds_retain_jobs(s) || exceeds_retain_bytes(s);
+        if (!is_full && info->jobs && info->newest_ms >= oldest_ms)
             break;
         int error = history_drop_oldest(s);
         if (error)
@@ -125,7 +120,7 @@ static int compact_rows(struct store *s)
 int retain_history(struct store *s)
 {
     int error = drop_oldest_rows(s);
-    if (error || !s->history.has_bullmq || s->refuse) /* a full disk has no room to rewrite rows */
+    if (error || s->refuse) /* a full disk has no room to rewrite rows */
         return error;
     error = evict_removed_rows(s);
     return error ? error : compact_rows(s);

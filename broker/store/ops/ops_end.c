@@ -46,7 +46,6 @@ static int keep_spec(struct store *s, struct ending *x, const struct job_spec *s
     x->history.lapse_ms = history_lapse_ms(&x->history, spec);
     x->history.retain_for_ms = spec->retain_for_ms;
     x->history.removed = job_is_removed(spec, x->row->state, x->row->result);
-    s->history.has_bullmq |= job_is_bullmq(spec);
     /* The answer to a cancel shows the job, however briefly it is kept. */
     x->unkept = x->history.lapse_ms == x->row->finished_ms && !x->row->by_hand;
     uint8_t *place = buf_reserve(&s->gather, spec_bound(spec));

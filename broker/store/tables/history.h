@@ -75,7 +75,6 @@ struct history {
     size_t info_cap;
     uint64_t jobs, bytes;
     struct history_spare spare;
-    bool has_bullmq;    /* a job of BullMQ has been seen since the store was opened */
     uint64_t turned_ms; /* when a row that was less than a minute old was last trimmed */
     uint64_t sweep_at;  /* the row with which history_sweep() continues */
     uint64_t evict_at;  /* no row of removed jobs is before it */

@@ -466,14 +466,12 @@ bool history_row_follows(uint64_t last, uint64_t number)
 
 /* Older brokers have packed removed jobs together with others, so the first job cannot vouch for
  * the rest. */
-static struct history_row classify_row(struct history *h, const struct packed_row *row,
-                                       size_t bytes)
+static struct history_row classify_row(const struct packed_row *row, size_t bytes)
 {
     struct packed_job p;
     uint32_t removed = 0;
     for (; removed < row->count && job_parse(row, removed, &p); removed++) {
         const struct job_spec spec = spec_of(&p.job);
-        h->has_bullmq |= job_is_bullmq(&spec);
         if (!job_is_removed(&spec, p.job.state, p.job.result))
             break;
     }
@@ -500,7 +498,7 @@ static int load_row(struct store *s, const struct cursor *c, struct history_entr
     *entries = bigger;
     take_ids(&row, number, bigger + *count);
     *count += row.count;
-    return history_know_row(s, number, classify_row(h, &row, c->value.len));
+    return history_know_row(s, number, classify_row(&row, c->value.len));
 }
 
 int history_load(struct store *s)

@@ -177,32 +177,40 @@ static uint64_t complete_job(struct fixture *fx, uint64_t retain_for_ms)
     return id;
 }
 
-static void emptied_rows_do_not_pile_up_even_behind_a_job_that_stays(void **state)
+static void erase(struct fixture *fx, uint64_t id)
 {
+    uint8_t column[sizeof id];
+    column_put_u64(column, 0, id);
+    fx_op(fx, OP_DELETE)->jobs.column = slice_of(column, sizeof column);
+    fx_commit(fx);
+}
+
+static void emptied_rows_neither_pile_up_nor_push_out_a_job_that_stays(void **state)
+{
+    static const uint64_t retain_ms[] = {0, 1, KEPT}; /* the last sort is deleted */
+    enum { JOBS_MAX = 3, ROWS_MAX = 4 * JOBS_MAX };
     struct fixture *fx = *state;
-    fx->options.retain_jobs = 3;
+    fx->options.retain_jobs = JOBS_MAX;
     fx_reopen(fx);
     fx_lane(fx, 1, "default", "mail");
     uint64_t kept = complete_job(fx, KEPT);
-    for (int i = 0; i < 10; i++)
-        complete_job(fx, 1);
-    assert_true(is_readable(fx, kept));
-    for (int i = 0; i < 10; i++)
-        complete_job(fx, 1);
-    sweep(fx);
-    sweep(fx);
-    assert_int_equal(fx_rows(fx, TABLE_HISTORY), 0);
+    for (size_t sort = 0; sort < sizeof retain_ms / sizeof *retain_ms; sort++) {
+        for (int i = 0; i < 2 * ROWS_MAX; i++) {
+            uint64_t id = complete_job(fx, retain_ms[sort]);
+            if (retain_ms[sort] == KEPT)
+                erase(fx, id);
+            assert_in_range(fx_rows(fx, TABLE_HISTORY), 1, ROWS_MAX);
+        }
+        assert_true(is_readable(fx, kept));
+    }
     fx_verify(fx);
 }
 
 static void a_delete_erases_a_job_that_has_lapsed(void **state)
 {
     struct fixture *fx = *state;
-    uint8_t id[sizeof(uint64_t)];
     fx_lane(fx, 1, "default", "mail");
-    enc_u64(&(struct enc){id}, complete_job(fx, 1));
-    fx_op(fx, OP_DELETE)->jobs.column = slice_of(id, sizeof id);
-    fx_commit(fx);
+    erase(fx, complete_job(fx, 1));
     assert_int_equal(fx->store->history.jobs, 0);
 }
 
@@ -232,7 +240,7 @@ int main(void)
         BOTH(a_key_follows_the_submit_that_took_it),
         BOTH(a_key_lasts_until_the_history_drops_its_job),
         BOTH(a_job_lapses_exactly_and_its_space_is_reclaimed),
-        BOTH(emptied_rows_do_not_pile_up_even_behind_a_job_that_stays),
+        BOTH(emptied_rows_neither_pile_up_nor_push_out_a_job_that_stays),
         BOTH(a_delete_erases_a_job_that_has_lapsed),
         BOTH(args_are_kept_unless_the_operator_has_set_a_limit),
     };
