@@ -13,7 +13,7 @@ set(replaced
     transport_context zmq_ctx_term zmq_msg_recv router_counter router_receive router_send
     router_owns_fd router_source_fd socket_bytes_received socket_disconnect socket_identity
     feed_endpoint feed_flush feed_turn feed_watched core_sent log_line log_write
-    probe_record_heartbeat resources_memory)
+    probe_record_heartbeat resources_memory history_move_row)
 list(TRANSFORM replaced PREPEND -Wl,--wrap=)
 target_link_options(simulate PRIVATE ${replaced})
 

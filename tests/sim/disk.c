@@ -8,9 +8,10 @@
 #include "tests/lib/store_mem.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/cases.h"
+#include "tests/sim/model/model_history.h"
+#include "tests/sim/system.h"
 #include "tests/sim/trace.h"
 
-#define FEW_JOBS  5
 #define PUTS_MOST 6 /* the latest write of a commit that a fault may hit */
 
 struct disk disk;
@@ -23,6 +24,13 @@ static int get_simulated_room(struct engine *e, uint64_t need, struct room *ret)
     int error = memory_type->room(e, need, ret);
     ret->free = world.now_ms < disk.full_until_ms ? 0 : ret->free;
     return error;
+}
+
+int REAL(history_move_row)(struct store *s, uint64_t from, uint64_t to);
+int INSTEAD_OF(history_move_row)(struct store *s, uint64_t from, uint64_t to)
+{
+    world.tally.features[FEATURE_compaction]++;
+    return REAL(history_move_row)(s, from, to);
 }
 
 /* ---- commits ---- */
@@ -95,6 +103,7 @@ static void commit_batches_maybe_failing(void)
         for (uint32_t i = 0; i < disk.committing; i++)
             batches[i]->commit_us = (world.now_ms - disk.begun_ms) * 1000;
         MODEL(apply_and_check_commit, batches, disk.committing, engine, broker_time());
+        MODEL(history_check_index, disk.store);
         for (uint32_t i = 0; i < disk.committing; i++) {
             trace_batch(&disk.process, batches[i]);
             tally_expired_jobs_in_batch(batches[i]);

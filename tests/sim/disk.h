@@ -10,6 +10,7 @@
 enum mishap { MISHAP_NONE, MISHAP_CRASH, MISHAP_IO_ERROR, MISHAP_NO_SPACE };
 
 #define DISK_BATCHES 8
+#define FEW_JOBS     5 /* the retain_jobs of a plan that `forgets` */
 
 struct disk {
     struct process process;

@@ -115,7 +115,9 @@ static void choose_plan(struct seed_plan *p)
     p->happenings = 25 + random_index(chance(8) ? 300 : 50);
     p->standby = chance(30);
     p->watched = chance(50);
-    p->forgets = chance(10);
+    p->forgets = chance(15);
+    if (!p->forgets) /* a large history is compacted only after very many jobs */
+        p->features &= ~FEATURE_BIT(compaction);
     p->faults = p->standby ? p->faults | of_standby : p->faults & ~of_standby;
     if (chance(60)) /* mostly no clock jumps: they turn off the checks of times */
         p->faults &= ~FAULT_BIT(broker_clock);
@@ -374,8 +376,8 @@ static void create_judges(void)
     world.model = calloc_or_fail(sizeof *world.model);
     model_init(world.model, on_model_violation, worker_each_run);
     world.model->workers = world.known_workers;
-    world.model->history_may_forget =
-        world.plan.forgets || world.plan.faults & FAULT_BIT(disk_full);
+    world.model->disk_may_fill = world.plan.faults & FAULT_BIT(disk_full);
+    world.model->history_jobs_max = world.plan.forgets ? FEW_JOBS : 0;
 }
 
 static void free_world(void)

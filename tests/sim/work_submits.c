@@ -250,6 +250,19 @@ static uint32_t choose_idempotency_key(struct draft *d)
     return (tied ? FEATURE_BIT(tied_keys) : 0) | (HAS(d, unique_key) ? 0 : FEATURE_BIT(keys));
 }
 
+/* A compaction needs many rows that their jobs have left, behind a few jobs that stay. */
+static void choose_retention(struct draft *d)
+{
+    if (USES(compaction) && chance(85)) {
+        SET(d, retain_for, "1ms");
+    } else if (USES(compaction)) {
+        d->count = 1;
+    } else if (USES(retention) && chance(50)) {
+        d->features |= FEATURE_BIT(retention);
+        SET(d, retain_for, "%" PRIu64 "ms", chance(30) ? 0 : random_ms(8 * world.plan.pace_ms));
+    }
+}
+
 static void choose_options(struct draft *d)
 {
     d->job.kind = kind_names[random_index(world.plan.names)];
@@ -273,10 +286,7 @@ static void choose_options(struct draft *d)
         SET(d, on_failure, "%s", kind_names[random_index(world.plan.names)]);
     if (USES(failures) && chance(30))
         SET(d, discard_failed, "true");
-    if (USES(retention) && chance(50)) {
-        d->features |= FEATURE_BIT(retention);
-        SET(d, retain_for, "%" PRIu64 "ms", chance(30) ? 0 : random_ms(8 * world.plan.pace_ms));
-    }
+    choose_retention(d);
 }
 
 /* Returns NO_NAME once half of the batches are used, which leaves the rest to other jobs. */

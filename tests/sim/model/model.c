@@ -11,6 +11,7 @@
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_failures.h"
 #include "tests/sim/model/model_flow.h"
+#include "tests/sim/model/model_history.h"
 #include "tests/sim/model/model_lifetime.h"
 #include "tests/sim/model/model_schedules.h"
 #include "tests/sim/model/model_steps.h"
@@ -35,7 +36,7 @@ static unsigned long long ull(uint64_t value)
 
 void model_init(struct model *m, void (*on_violation)(const char *text), model_runs_fn *each_run)
 {
-    *m = (struct model){.each_run = each_run};
+    *m = (struct model){.each_run = each_run, .history_check = 1};
     violation_handler = on_violation;
     list_init(&m->unanswered);
     idmap_init(&m->jobs);
@@ -282,6 +283,7 @@ static void on_end_committed(struct model *m, const struct end_row *row)
     model_check_and_unlist_ended(m, j, row);
     model_batches_on_end(m, j, row);
     model_lifetime_on_end(j, row);
+    model_history_on_end(m, j);
     j->ended = true;
     j->state = row->state == JOB_STATE_COUNT ? JOB_CANCELLED : row->state;
     m->ended++;

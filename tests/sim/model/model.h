@@ -97,6 +97,10 @@ struct known_job {
     bool own_group;     /* it is a handler, in a group of which the model knows nothing else */
     /* model_lifetime.c */
     uint64_t retain_for_ms, lapse_ms; /* lapse_ms is set when it ends */
+    /* model_history.c */
+    uint64_t ended_in_check;  /* the first check after its end */
+    uint64_t stored_in_check; /* the last one that has found it */
+    bool in_history;
     /* model_steps.c and model_step_rows.c */
     struct known_step steps[STEP_NAMES];
     uint32_t step_count;
@@ -186,7 +190,11 @@ struct model {
     uint32_t early_handlers;  /* model_failures.c: jobs that are `handled` */
     /* model_lifetime.c */
     struct known_key keys[NAMES][MODEL_KEYS]; /* by queue */
-    bool history_may_forget;                  /* set by the simulator: it may drop jobs for space */
+    bool disk_may_fill;                       /* set by the simulator: finished jobs may give way */
+    /* model_history.c */
+    uint64_t history_jobs_max; /* set by the simulator: retain_jobs; 0: it is never reached */
+    uint64_t history_check;    /* the number of the current or next check, from 1 */
+    uint64_t history_jobs;     /* those that the last check has found, and that have ended since */
     /* model_steps.c */
     uint64_t step_writes;
     bool verify_due;

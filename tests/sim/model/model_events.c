@@ -7,6 +7,7 @@
 #include "tests/core/check.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
+#include "tests/sim/model/model_history.h"
 #include "tests/sim/model/model_schedules.h"
 #include "tests/sim/model/model_steps.h"
 
@@ -295,6 +296,7 @@ void model_apply_and_check_commit(struct model *m, struct batch *const *batches,
         for (uint32_t o = 0; o < batches[i]->op_count; o++)
             writes |= op_writes(&batches[i]->ops[o]);
     }
+    model_history_sync_and_check(m, e);
     if (!writes)
         return;
     model_batches_sync_and_check(m, e);
@@ -305,8 +307,10 @@ void model_apply_and_check_commit(struct model *m, struct batch *const *batches,
 void model_reset_and_verify_store(struct model *m, struct engine *e, struct model_time time)
 {
     m->now_ms = time.now_ms;
+    m->wall_ms = time.wall_ms;
     model_free_requests(m);
     model_on_crash(m);
+    model_history_sync_and_check(m, e);
     model_verify_store(e);
 }
 

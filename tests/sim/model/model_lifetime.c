@@ -11,7 +11,7 @@ static bool has_lapsed(const struct model *m, const struct known_job *j)
 
 static bool is_surely_kept(const struct model *m, const struct known_job *j)
 {
-    return !j->ended || !(has_lapsed(m, j) || m->history_may_forget || m->clock_set);
+    return !j->ended || (j->in_history && !(has_lapsed(m, j) || m->disk_may_fill || m->clock_set));
 }
 
 /* Returns NULL if the job has no key, or one that no other job gets. */
