@@ -11,8 +11,8 @@ function(muster_power_cuts name)
   set_tests_properties(power.${name} PROPERTIES LABELS broker SKIP_RETURN_CODE 77 COST 10)
 endfunction()
 
-muster_power_cuts(cuts --cuts 100 first-start steady growth full-log backup restore compaction
-                  recovery kill crash-compaction)
+muster_power_cuts(cuts --cuts 110 first-start steady growth full-log backup restore compaction
+                  recovery kill crash-compaction history)
 # Skipped if the repository's history lacks the releases.
 muster_power_cuts(upgrades --cuts 16 upgrade-10-sixth)
 set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED release_SIXTH)

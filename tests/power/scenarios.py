@@ -14,6 +14,7 @@ from session import Session
 from workload import TOP_LEVEL, Workload
 
 BACKUP = "backups/first"
+MARK_BYTES = 16  # so many random bytes identify a value
 # For each scenario, a release and the format that it leaves.
 UPGRADES = {"upgrade-2": (FIRST, 2), "upgrade-3": (SECOND, 3), "upgrade-4": (SECOND, 4),
             "upgrade-5": (THIRD, 5), "upgrade-6": (THIRD, 6), "upgrade-9": (FOURTH, 9),
@@ -77,6 +78,31 @@ def drive_log_wraparound(session: Session) -> None:
                 workload.do_random_actions(4)
                 return
     raise Broken("there was no checkpoint: the scenario needs more jobs")
+
+
+def drive_history_compaction(session: Session) -> None:
+    """Finished jobs are moved over the rows that deleted ones have left, in more than one commit.
+    Their results have pages of their own, so only a move writes them again after a clean stop."""
+    results = [session.rng.randbytes(100_000) for _ in range(4)]
+    limit = f"--retain-jobs={len(results) + 1}"
+    with session.serving(limit):
+        workload = Workload(session)
+        for result in results:
+            workload.complete_job(result)
+            workload.complete_and_delete_job()
+    session.restart_recording()
+    with session.serving(limit):
+        workload, moved = Workload(session), 0
+        for _ in range(20):
+            if not moved:
+                session.allow_cuts_from_now()
+            workload.complete_and_delete_job()
+            recorded = session.log.read_bytes()
+            moved = sum(result[:MARK_BYTES] in recorded for result in results)
+            if moved == len(results):
+                return
+    raise Broken(f"a compaction has moved {moved} of {len(results)} finished jobs: the scenario "
+                 "needs more empty rows")
 
 
 def build_released_broker(commit: str) -> pathlib.Path:
@@ -171,4 +197,5 @@ SCENARIOS: dict[str, Callable[[Session], None]] = {
     "full-log": drive_log_wraparound, "backup": drive_backup, "restore": drive_restore,
     "compaction": drive_compaction, "recovery": drive_recovery_from_cut,
     "kill": drive_kill_in_sync, "crash-compaction": drive_compaction_after_kill,
+    "history": drive_history_compaction,
     **{name: functools.partial(drive_upgrade, *origin) for name, origin in UPGRADES.items()}}

@@ -118,6 +118,10 @@ class Workload:
             self.jobs[job_id] = number, job._replace(**fields)
         return {("job", self.jobs[job_id][0]): self.jobs[job_id][1] for job_id in ids}
 
+    def expect_deleted(self, job_id: int) -> State:
+        number = self.jobs[job_id][0]
+        return {("job", number): None, ("ID of job", number): None}
+
     def submit_and_start_jobs(self, count: int) -> dict[int, int]:
         self.submit([self.rng.randrange(2000) for _ in range(count)])
         self.worker.credit(512)
@@ -132,20 +136,30 @@ class Workload:
     def run_jobs_to_completion(self) -> None:
         runs = {**self.running, **self.submit_and_start_jobs(self.rng.randint(1, 8))}
         self.running = {}
-        result = self.rng.randbytes(self.rng.choice((5, 5000)))
+        self.send_completions(runs, self.rng.randbytes(self.rng.choice((5, 5000))))
+
+    def send_completions(self, runs: dict[int, int], result: bytes) -> None:
         packed = msgpack.packb(result)
         self.send_results(runs, wire.COMPLETED,
                           self.update_expected(list(runs), state="completed", result=result,
                                                checkpoint=None),
                           result_lengths=[len(packed)] * len(runs), results=packed * len(runs))
 
+    def complete_job(self, result: bytes) -> int:
+        runs = self.submit_and_start_jobs(1)
+        self.send_completions(runs, result)
+        return next(iter(runs))
+
+    def complete_and_delete_job(self) -> None:
+        """Leaves an empty row in the history."""
+        job_id = self.complete_job(b"")
+        self.send_request_with_promise("DELETE", self.expect_deleted(job_id), ids=[job_id])
+
     def park_delete_and_retry(self) -> None:
         runs = self.submit_and_start_jobs(3)
         retried, deleted, _ = runs
         self.send_results(runs, wire.FAILED, self.update_expected(list(runs), state="parked"))
-        number = self.jobs[deleted][0]
-        self.send_request_with_promise("PARKED",
-                                       {("job", number): None, ("ID of job", number): None},
+        self.send_request_with_promise("PARKED", self.expect_deleted(deleted),
                                        action=DELETE, ids=[deleted])
         self.send_request_with_promise("PARKED", self.update_expected([retried], state="open"),
                                        action=RETRY, ids=[retried])
