@@ -8,6 +8,7 @@
 #define BROKER_MODEL_BATCH_H
 
 #include "broker/model/group.h"
+#include "broker/model/history_cut.h"
 #include "broker/model/job.h"
 #include "broker/model/job_batch.h"
 #include "broker/model/job_keys.h"
@@ -500,6 +501,7 @@ struct batch {
     uint64_t overdue_ms;     /* Unix ms: when OP_OVERDUE has work; UINT64_MAX: never */
     struct slice miscount;   /* in the arena: a count that the transaction found wrong, or empty */
     const struct flow_report *flow; /* in the arena of a transaction's last batch; NULL: no news */
+    struct history_cut history_cut;
 };
 
 struct batch *batch_new(void); /* NULL when out of memory */

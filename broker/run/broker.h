@@ -69,6 +69,9 @@ struct broker {
     uint64_t inbox_looked_ms; /* health_report.h */
     bool inbox_late;          /* the log has said that jobs from SQL wait too long */
 
+    struct history_cut history_cut; /* as of the last commit */
+    uint64_t cut_logged_ms;         /* the `at_ms` of the last one in the log */
+
     struct quota schedule_lines; /* of the log */
 
     uint64_t data_inode;                                         /* resources.h; 0: not known yet */

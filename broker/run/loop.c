@@ -130,6 +130,7 @@ static void read_store(struct broker *b)
         struct event event = {.type = EV_STORED, .stored = {.batch = batch}};
         batch->next = NULL;
         b->evicted += batch->evicted;
+        warn_if_retention_cut(b, &batch->history_cut);
         if (batch->miscount.len)
             log_write(LEVEL_ERROR, MISCOUNT_TEXT,
                       LOG_FIELDS({.key = "count", .text = batch->miscount}));

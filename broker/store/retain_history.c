@@ -37,6 +37,22 @@ static bool exceeds_retain_bytes(const struct store *s)
     return h->bytes_new - spare_bytes > s->options.retain_bytes;
 }
 
+/* Notes whether dropping the oldest row cuts a retain_for short. To save time, it reads no row
+ * whose jobs all outlast retain_age, and no more rows once it has found such a job. */
+static int note_cut(struct store *s)
+{
+    struct history *h = &s->history;
+    const struct history_row *info = history_row_at(h, h->first_new);
+    if (info->lapse_ms > info->newest_ms + s->options.retain_age_ms || h->cut.at_ms == s->now_ms)
+        return 0;
+    int error = history_find_promised(s, h->first_new, &h->cut.retain_for_ms);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
+    h->cut.at_ms = s->now_ms;
+    h->cut.by_bytes = !exceeds_retain_jobs(s);
+    return 0;
+}
+
 static int drop_oldest_rows(struct store *s)
 {
     struct history *h = &s->history;
@@ -47,7 +63,9 @@ static int drop_oldest_rows(struct store *s)
         bool is_full = exceeds_retain_jobs(s) || exceeds_retain_bytes(s);
         if (!is_full && info->jobs && info->newest_ms >= oldest_ms)
             break;
-        int error = history_drop_oldest(s);
+        int error = is_full && info->jobs ? note_cut(s) : 0;
+        if (!error)
+            error = history_drop_oldest(s);
         if (error)
             return error;
         if (info->jobs && s->now_ms - info->newest_ms < TURNOVER_MS)

@@ -261,6 +261,7 @@ static void tell_batches(const struct store *s, const struct group *g, uint64_t 
         b->overdue_ms = s->deadlines.due_ms;
         b->trimmed_parked = i == 0 ? s->trimmed_parked : 0;
         b->evicted = i == 0 ? s->evicted : 0;
+        b->history_cut = s->history.cut;
     }
 }
 

@@ -1,5 +1,5 @@
 /* health_report.c: writes the broker's health: the core's findings, plus those about the database,
- * the standbys, full queues and workers. */
+ * the standbys, full queues, the history and workers. */
 #include "broker/run/out/health_report.h"
 
 #include <inttypes.h>
@@ -10,12 +10,15 @@
 #include "broker/run/log.h"
 #include "broker/run/out/pairs.h"
 #include "broker/run/pg/outage.h"
+#include "proto/base/compare.h"
+#include "proto/base/text/duration.h"
 
 #define CHECK_MS     1000
 #define STOPPED_MS   3000   /* the intake needs less time than this to reconnect */
 #define WAITING_MS   60000  /* a job from SQL should have left the inbox after this time */
 #define TOOK_OVER_MS 600000 /* how long a takeover is reported */
-#define FINDINGS_MAX (7 + SYMPTOM_COUNT) /* all warnings at once; there are fewer reasons */
+#define CUT_SHORT_MS 600000 /* how long a cut retain_for is reported, and not logged again */
+#define FINDINGS_MAX (8 + SYMPTOM_COUNT) /* all warnings at once; there are fewer reasons */
 
 struct findings {
     uint32_t count;
@@ -124,6 +127,21 @@ static void add_full_queue_warnings(struct findings *f, const struct queue_view 
         "it has reached its max_waiting; add workers, cancel jobs, or raise that limit");
 }
 
+static void add_retention_warning(struct findings *f, const struct broker *b)
+{
+    const struct history_cut *cut = &b->history_cut;
+    char retain_for[DURATION_TEXT_BYTES], reach[DURATION_TEXT_BYTES];
+    if (!cut->at_ms || b->wall_ms - cut->at_ms >= CUT_SHORT_MS)
+        return;
+    uint64_t reach_ms = b->wall_ms - min_u64(b->wall_ms, cut->kept_since_ms);
+    duration_format(reach_ms < 1000 ? reach_ms : reach_ms / 1000 * 1000, reach);
+    duration_format(cut->retain_for_ms, retain_for);
+    add_finding(f, "retention_cut_short",
+                "a finished job was deleted before its retain_for of %s was over, because the "
+                "history is full and reaches back only %s; raise %s",
+                retain_for, reach, cut->by_bytes ? "retain-bytes" : "retain-jobs");
+}
+
 static void add_worker_warnings(struct findings *f, const struct core *core)
 {
     struct worker_warning warning;
@@ -158,6 +176,18 @@ void warn_if_inbox_late(struct broker *b)
     b->inbox_late = late;
 }
 
+void warn_if_retention_cut(struct broker *b, const struct history_cut *cut)
+{
+    b->history_cut = *cut;
+    if (cut->at_ms - b->cut_logged_ms < CUT_SHORT_MS)
+        return;
+    b->cut_logged_ms = cut->at_ms;
+    struct findings warnings = {0};
+    add_retention_warning(&warnings, b);
+    if (warnings.count)
+        log_write(LEVEL_WARN, warnings.list[0].text, LOG_NO_FIELDS);
+}
+
 void health_report_encode(struct buf *out, const struct broker *b,
                           const struct intake_status *intake, const struct queue_view *queues,
                           uint32_t count, bool sees_workers)
@@ -166,6 +196,7 @@ void health_report_encode(struct buf *out, const struct broker *b,
     add_unhealthy_reasons(&reasons, b, intake);
     add_standby_and_inbox_warnings(&warnings, b, intake);
     add_full_queue_warnings(&warnings, queues, count);
+    add_retention_warning(&warnings, b);
     if (sees_workers)
         add_worker_warnings(&warnings, b->core);
     struct map_writer map = wire_map_begin(out);

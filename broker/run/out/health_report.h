@@ -8,6 +8,8 @@
 
 /* Logs when jobs from SQL begin to wait too long. Call once per turn. */
 void warn_if_inbox_late(struct broker *b);
+/* Remembers what a commit has reported, and logs a new cut now and then. */
+void warn_if_retention_cut(struct broker *b, const struct history_cut *cut);
 /* Appends the broker's health as a msgpack map. `queues` are those that the reader may see. */
 void health_report_encode(struct buf *out, const struct broker *b,
                           const struct intake_status *intake, const struct queue_view *queues,

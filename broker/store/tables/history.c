@@ -477,7 +477,10 @@ int history_drop_oldest(struct store *s)
 {
     struct history *h = &s->history;
     struct key k;
-    count_row(h, history_row_at(h, h->first_new), -1);
+    const struct history_row *info = history_row_at(h, h->first_new);
+    if (info->jobs)
+        h->cut.kept_since_ms = info->newest_ms;
+    count_row(h, info, -1);
     return row_drop(s, TABLE_HISTORY, key_u64(&k, h->first_new++));
 }
 

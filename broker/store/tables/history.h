@@ -81,6 +81,7 @@ struct history {
     /* A compaction continues below `compact_from`. The rows from there on, and before `compact_to`,
      * are empty. */
     uint64_t compact_from, compact_to;
+    struct history_cut cut;
     struct history_index index;
     struct history_labels labels;
 
@@ -196,6 +197,10 @@ int history_peek_id(struct store *s, uint64_t id, struct history_peek *ret) MUST
 int history_check_kept(struct store *s, const struct history_entry *entry) MUSTER_MUSTCHECK;
 /* Finds out when the first job of this one's row lapses, unless that is known. */
 int history_learn_lapse(struct store *s, const struct history_entry *entry) MUSTER_MUSTCHECK;
+/* Finds a job in the row that the broker should still keep: it is not removed, and its retain_for
+ * is neither over nor beyond retain_age. MUSTER_ENOTFOUND: there is none. */
+int history_find_promised(struct store *s, uint64_t number,
+                          uint64_t *ret_retain_for_ms) MUSTER_MUSTCHECK;
 /* Whether the current store_commit() has added the job. */
 bool history_is_new(const struct history *h, const struct history_entry *entry);
 /* The size of the row that has the job; 0: none. */

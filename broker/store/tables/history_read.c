@@ -326,6 +326,25 @@ int history_learn_lapse(struct store *s, const struct history_entry *entry)
     return error;
 }
 
+int history_find_promised(struct store *s, uint64_t number, uint64_t *ret_retain_for_ms)
+{
+    struct packed_row row;
+    struct packed_job p;
+    int error = row_open(s, number, &row);
+    if (error)
+        return error;
+    for (uint32_t i = 0; i < row.count && job_parse(&row, i, &p); i++) {
+        const struct job_spec spec = spec_of(&p.job);
+        bool has_age = spec.retain_for_ms <= s->options.retain_age_ms;
+        if (has_age && p.job.finished_ms + spec.retain_for_ms > s->now_ms &&
+            !job_is_removed(&spec, p.job.state, p.job.result)) {
+            *ret_retain_for_ms = spec.retain_for_ms;
+            return 0;
+        }
+    }
+    return MUSTER_ENOTFOUND;
+}
+
 int history_encode_unlapsed(struct store *s, uint64_t number, struct enc *ret,
                             uint64_t *ret_lapse_ms)
 {

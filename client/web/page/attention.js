@@ -58,6 +58,7 @@ const TITLES = /** @type {Record<string, string>} */ ({
   sql_jobs_refused: "Jobs from SQL were refused",
   parked_full: "A queue is refusing new jobs",
   queue_full: "A queue is full",
+  retention_cut_short: "Finished jobs are being deleted early",
   no_standby: "The standby is gone",
   standby_lags: "The standby is lagging behind",
   standby_disk_low: "The standby's disk is nearly full",

@@ -1,6 +1,7 @@
 """muster health: each reason is provoked for real, but for a dispatcher that hangs, which only the
 core's own tests can make. A full disk is in test_disk_full.py."""
 import os
+import re
 import signal
 import time
 
@@ -73,6 +74,38 @@ class Health(Case):
         self.assertIn("warning: parked_full: queue mail ", answer.err)
         self.muster("parked", "delete", "--all")
         self.assertEqual(self.json("health"), WELL)
+
+    def finish_job(self, *options):
+        self.muster("cancel", self.submit("nobody", *options))
+
+    def check_retention_warning(self, setting, **limit):
+        """The limit is too small for two jobs."""
+        clock = Clock(self.cluster.folder / "clock", time.time())
+        self.start_broker(clock.environment(), retain_age="2d", **limit)
+        meta = "--meta=" + "x" * 600
+        for options in [], ["--retain-for=3d"], ["--retain-for=1d"]:
+            self.finish_job(meta, *options)
+        self.assertEqual(self.json("health"), WELL)
+        for _ in range(3):
+            self.finish_job(meta, "--retain-for=1d")
+        text = rf"a finished job .* retain_for of 1d .* reaches back only \w+; raise {setting}\n"
+        answer = self.muster("health")
+        self.assertEqual(answer.out, "healthy\n")
+        self.assertRegex(answer.err, f"warning: retention_cut_short: {text}")
+        log = self.cluster.broker.log
+        wait_for(lambda: re.search(text, log()), log)
+        self.assertEqual(log().count(f"raise {setting}"), 1)
+        clock.set(clock.now() + 601)
+        self.assertNotIn("retention_cut_short", self.cluster.muster("health").err)
+        self.finish_job(meta)
+        self.assertRegex(self.cluster.muster("health").err, r"reaches back only 1\dm")
+        wait_for(lambda: log().count(f"raise {setting}") == 2, log)
+
+    def test_retain_jobs_cuts_retain_for_short(self):
+        self.check_retention_warning("retain-jobs", retain_jobs=1)
+
+    def test_retain_bytes_cuts_retain_for_short(self):
+        self.check_retention_warning("retain-bytes", retain_bytes=1000)
 
     def test_no_scheduler(self):
         clock = Clock(self.cluster.folder / "clock", time.time() - 7200)

@@ -1,4 +1,5 @@
-/* test_removed.c: jobs that BullMQ counts as removed push no others out of the history. */
+/* test_removed.c: jobs that BullMQ counts as removed push no others out of the history, and kept
+ * jobs that are pushed out early are reported. */
 #include "broker/model/bullmq_job.h"
 #include "proto/base/rng.h"
 #include "tests/unit/broker/store/fixture.h"
@@ -131,6 +132,50 @@ static void deleted_jobs_leave_nothing_that_pushes_others_out(void **state)
     assert_in_range(fx_rows(fx, TABLE_HISTORY), 1, 3 * JOBS_MAX);
 }
 
+/* Pushes out everything older, with jobs that have no retain_for. */
+static struct history_cut fill_history(struct fixture *fx, size_t bytes)
+{
+    const struct sort plain = {RETAIN_FOR_UNSET, JOB_COMPLETED, .native = true};
+    for (int i = 0; i < (bytes ? BYTES_MAX / LARGE : JOBS_MAX); i++)
+        finish(fx, plain, bytes);
+    return fx->b->history_cut;
+}
+
+static const struct sort forever = {.retain_for_ms = DAY_MS + 1, .state = JOB_COMPLETED};
+
+static void jobs_that_were_promised_nothing_leave_unreported(void **state)
+{
+    struct fixture *fx = with_small_history(state);
+    for (size_t i = 0; i < SORTS; i++)
+        finish(fx, removed[i], 0);
+    finish(fx, forever, 0);
+    fx_reopen(fx);
+    assert_int_equal(fill_history(fx, 0).at_ms, 0);
+
+    fx->store->options.retain_jobs = 0; /* so the job is dropped before it can be swept */
+    end_job(fx, submit(fx, kept, 0), kept, 0);
+    fx->wall_ms += DAY_MS;
+    fx_commit(fx);
+    assert_int_equal(fx->store->history.jobs, 0);
+    assert_int_equal(fx->b->history_cut.at_ms, 0);
+}
+
+static void a_retain_for_that_a_limit_ends_early_is_reported(void **state)
+{
+    struct fixture *fx = with_small_history(state);
+    for (size_t bytes = 0; bytes <= LARGE; bytes += LARGE) {
+        uint64_t finished_ms = fx->wall_ms;
+        end_job(fx, submit(fx, forever, 0), forever, 0); /* small jobs share a row */
+        finish(fx, kept, bytes);
+        fx->wall_ms += 1000;
+        const struct history_cut cut = fill_history(fx, bytes);
+        assert_int_equal(cut.at_ms, fx->wall_ms);
+        assert_int_equal(cut.retain_for_ms, DAY_MS);
+        assert_int_equal(cut.by_bytes, bytes > 0);
+        assert_in_range(cut.kept_since_ms, finished_ms, fx->wall_ms);
+    }
+}
+
 #define ROUNDS    600
 #define BURST_MAX 40
 
@@ -181,6 +226,8 @@ int main(void)
         BOTH(a_full_history_keeps_its_jobs_and_the_newest_removed_ones),
         BOTH(native_jobs_leave_oldest_first_however_they_ended),
         BOTH(deleted_jobs_leave_nothing_that_pushes_others_out),
+        BOTH(jobs_that_were_promised_nothing_leave_unreported),
+        BOTH(a_retain_for_that_a_limit_ends_early_is_reported),
         cmocka_unit_test_setup_teardown(
             exactly_the_newest_kept_jobs_stay_through_aborts_and_restarts, fixture_memory,
             fixture_down),
