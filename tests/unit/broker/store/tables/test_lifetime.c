@@ -206,6 +206,33 @@ static void emptied_rows_neither_pile_up_nor_push_out_a_job_that_stays(void **st
     fx_verify(fx);
 }
 
+/* A full disk takes no new jobs, so only those that were waiting can leave rows behind. */
+static void rows_emptied_on_a_full_disk_go_once_it_has_room(void **state)
+{
+    enum { WAITING = 30 };
+    struct fixture *fx = *state;
+    uint64_t ids[WAITING];
+    fx->options.retain_jobs = 3;
+    fx_reopen(fx);
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t kept = complete_job(fx, KEPT);
+    for (int i = 0; i < WAITING; i++)
+        ids[i] = fx_submit(fx, 1, 1, "waiting")->submit.first_id;
+    fx_commit(fx);
+    fx->store->options.disk_reserve = UINT64_MAX / 2;
+    for (int i = 0; i < WAITING; i++) {
+        end_job(fx, ids[i], JOB_COMPLETED);
+        erase(fx, ids[i]);
+    }
+    assert_int_equal(fx->b->refuse, MUSTER_EDISK_RESERVE);
+    assert_int_equal(fx_rows(fx, TABLE_HISTORY), 1 + WAITING);
+    fx->store->options.disk_reserve = 0;
+    sweep(fx); /* compacts */
+    sweep(fx); /* deletes the empty rows */
+    assert_int_equal(fx_rows(fx, TABLE_HISTORY), 1);
+    assert_true(is_readable(fx, kept));
+}
+
 static void a_delete_erases_a_job_that_has_lapsed(void **state)
 {
     struct fixture *fx = *state;
@@ -241,6 +268,7 @@ int main(void)
         BOTH(a_key_lasts_until_the_history_drops_its_job),
         BOTH(a_job_lapses_exactly_and_its_space_is_reclaimed),
         BOTH(emptied_rows_neither_pile_up_nor_push_out_a_job_that_stays),
+        BOTH(rows_emptied_on_a_full_disk_go_once_it_has_room),
         BOTH(a_delete_erases_a_job_that_has_lapsed),
         BOTH(args_are_kept_unless_the_operator_has_set_a_limit),
     };
