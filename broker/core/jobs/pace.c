@@ -11,14 +11,14 @@
 #define PAUSE_MS    1000 /* without due jobs, after which a burst is over */
 
 /* How long a job may wait, in addition to the syncs of its own commit and the previous one. */
-#define TARGET_MS      150
+#define TARGET_MS      220
 #define SYNCS_PER_WAIT 8
 
-/* A cloud volume is fast until it has used up its saved operations, so the limit grows in steps
- * that it can take afterwards, too. If syncs are slow, everybody waits anyway, and only large
- * commits get anywhere. */
-#define STEP_JOBS             32
-#define STEP_JOBS_PER_SYNC_MS 30
+/* A cloud volume is fast only until it has used up its burst allowance, so the limit grows by just
+ * an eighth per commit. If syncs are slow, everybody waits anyway, and only large commits make
+ * progress, so it grows faster. */
+#define GROWTH_DIVISOR     8
+#define GROWTH_PER_SYNC_MS 15
 
 void pace_tick(struct pace *pace, uint64_t now_ms)
 {
@@ -53,8 +53,9 @@ void pace_on_commit(struct pace *pace, const struct batch *b, uint64_t now_ms)
     if (b->due_jobs == 0)
         return;
     uint64_t waited_ms = now_ms - b->due_since_ms;
-    uint64_t step = STEP_JOBS + STEP_JOBS_PER_SYNC_MS * pace->sync_us / 1000;
-    uint64_t limit = min_u64(pace->uncommitted + step, jobs_at_target(pace, waited_ms));
+    uint64_t growth =
+        pace->uncommitted / GROWTH_DIVISOR + GROWTH_PER_SYNC_MS * pace->sync_us / 1000;
+    uint64_t limit = min_u64(pace->uncommitted + growth, jobs_at_target(pace, waited_ms));
     pace->limit = max_u64(limit, LEAST_LIMIT);
     pace->uncommitted -= b->due_jobs;
     pace->expires_ms = now_ms + PAUSE_MS;
