@@ -1,15 +1,18 @@
 /* ops_page.c: reads data that the core caches: the next rows of a lane, and what is due next. */
 #include "broker/store/flow/flow.h"
+#include "proto/base/compare.h"
 
 /* Args that are left out still have to be read, for their checksum. */
 #define PAGE_SKIPPED_MAX (1u << 20)
 #define DUE_SKIPPED_MAX  (32u << 20)
+#define ROWS_GROWTH      8ull /* records are large, so copying them again and again would take long */
 
 /* A growing array of records. It lies in the batch, because the core keeps the page. */
 struct rows {
     struct batch *batch;
     struct record *items;
     uint32_t count, cap;
+    uint32_t max;         /* no row is added beyond this count, except a first one */
     size_t bytes;         /* that were copied to the page */
     size_t skipped_bytes; /* of the args that were left out */
 };
@@ -17,7 +20,7 @@ struct rows {
 static int rows_add(struct store *s, struct rows *rows, const struct record *copy)
 {
     if (rows->count == rows->cap) {
-        uint32_t cap = rows->cap ? rows->cap * 2 : 1;
+        uint32_t cap = rows->cap ? (uint32_t)min_u64(rows->cap * ROWS_GROWTH, rows->max) : 1;
         struct record *bigger = batch_alloc(rows->batch, cap * sizeof(*bigger));
         if (!bigger)
             return store_nomem(s);
@@ -114,7 +117,7 @@ static int read_table(struct store *s, struct op *op, enum table table, read_row
 
 int op_page(struct store *s, struct batch *b, struct op *op)
 {
-    struct rows rows = {.batch = b};
+    struct rows rows = {.batch = b, .max = op->page.max_rows};
     int error = read_table(s, op, TABLE_READY, read_lane, &rows);
     if (error)
         return error;
@@ -125,7 +128,7 @@ int op_page(struct store *s, struct batch *b, struct op *op)
 
 int op_due(struct store *s, struct batch *b, struct op *op)
 {
-    struct rows rows = {.batch = b};
+    struct rows rows = {.batch = b, .max = op->due.max_rows};
     int error = read_table(s, op, TABLE_DUE, read_due, &rows);
     if (error)
         return error;
