@@ -223,9 +223,9 @@ static void take_late_jobs(struct core *core)
 
 void due_tick(struct core *core)
 {
-    pace_tick(&core->pace, core->now_ms);
     take_due_jobs(core, &core->due, core_smooth_ms(core));
     take_due_jobs(core, &core->due_at, core->wall_ms);
+    pace_tick(&core->pace, core->late_count, core->now_ms);
     take_late_jobs(core);
     fill(core);
 }

@@ -1,4 +1,4 @@
-/* pace.c: sizes the limit for due jobs from the duration of commits. */
+/* pace.c: adapts the limit for due jobs to the speed of the disk. */
 #include "broker/core/jobs/pace.h"
 
 #include "proto/base/compare.h"
@@ -6,7 +6,7 @@
 /* A commit of this size takes as long as its sync, on any disk. */
 #define SMALL_COMMIT_BYTES (64u << 10)
 #define FIRST_LIMIT        8 /* so few jobs make a small commit, which measures the sync */
-/* Even if other work keeps the commits long, due jobs must get their turn. */
+/* This many jobs become ready together, however long other work makes the commits. */
 #define LEAST_LIMIT 128
 #define PAUSE_MS    1000 /* without due jobs, after which a burst is over */
 
@@ -20,11 +20,11 @@
 #define GROWTH_DIVISOR     8
 #define GROWTH_PER_SYNC_MS 15
 
-void pace_tick(struct pace *pace, uint64_t now_ms)
+void pace_tick(struct pace *pace, uint32_t due_jobs, uint64_t now_ms)
 {
     if (pace->uncommitted > 0 || now_ms < pace->expires_ms)
         return;
-    pace->limit = FIRST_LIMIT;
+    pace->limit = due_jobs > LEAST_LIMIT ? FIRST_LIMIT : LEAST_LIMIT;
     pace->small_us = UINT64_MAX;
 }
 

@@ -16,8 +16,9 @@ struct pace {
     uint64_t sync_us;     /* the shorter of the last two, since one may have been a write-back */
 };
 
-/* Resets the limit after a pause, so that each burst starts with a small commit. */
-void pace_tick(struct pace *pace, uint64_t now_ms);
+/* Resets the limit after a pause, so that each burst starts with a small commit. `due_jobs` are
+ * waiting to become ready. */
+void pace_tick(struct pace *pace, uint32_t due_jobs, uint64_t now_ms);
 /* Counts a due job that is changed in this batch. */
 void pace_add_job(struct pace *pace, struct batch *b, uint64_t now_ms);
 /* Adjusts the limit, now that this batch is durable. */

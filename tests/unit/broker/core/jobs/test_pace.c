@@ -104,6 +104,15 @@ static void slow_syncs_get_large_commits(void **unused)
     assert_in_range(run_burst((struct disk){.sync_ms = 200, .job_us = 10}).took_ms, 0, 10 * 400);
 }
 
+/* Otherwise, a worker could start the first ones before a later one with a higher priority. */
+static void a_hundred_jobs_become_ready_together(void **unused)
+{
+    (void)unused;
+    crowd_submit(&crowd, "a", 100, 1000, DELAY_MS);
+    harness_advance(&crowd.h, DELAY_MS, false);
+    assert_int_equal(commit_next(&(struct disk){.sync_ms = 1}), 100);
+}
+
 /* ---- jitter ---- */
 
 static uint64_t last_delay_ms, delays;
@@ -144,6 +153,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             submits_wait_briefly_on_a_cloud_volume_even_after_a_quick_burst, start, stop),
         cmocka_unit_test_setup_teardown(slow_syncs_get_large_commits, start, stop),
+        cmocka_unit_test_setup_teardown(a_hundred_jobs_become_ready_together, start, stop),
         cmocka_unit_test_setup_teardown(only_jobs_that_fail_in_masses_share_their_jitter, start,
                                         stop),
     };
