@@ -204,7 +204,7 @@ static bool can_take_late_job(const struct core *core)
            core->rewritten.due < SLICE_ARGS_BYTES;
 }
 
-/* A queue's turn ends when the commit is full. */
+/* A queue's turn ends when the commit is full or the pace's limit is reached. */
 static void take_late_jobs(struct core *core)
 {
     for (uint32_t i = 0; i < DUE_SLICE && can_take_late_job(core); i++) {

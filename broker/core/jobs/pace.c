@@ -3,12 +3,17 @@
 
 #include "proto/base/compare.h"
 
-/* A commit of this size takes as long as its sync, on any disk. */
+/* A commit of this size takes as long as its sync, on any disk. A burst starts with two of them,
+ * because one may include a write-back of the log. */
 #define SMALL_COMMIT_BYTES (64u << 10)
-#define FIRST_LIMIT        8 /* so few jobs make a small commit, which measures the sync */
-/* This many jobs become ready together, however long other work makes the commits. */
-#define LEAST_LIMIT 128
-#define PAUSE_MS    1000 /* without due jobs, after which a burst is over */
+#define PROBES             2
+#define PROBE_JOBS         8
+#define PAUSE_MS           1000 /* without due jobs, after which a burst is over */
+
+/* Even if other work makes commits slow, the limit allows this many jobs, and more in proportion to
+ * the size of those commits. */
+#define LEAST_LIMIT       128
+#define BYTES_PER_DUE_JOB (8u << 10)
 
 /* How long a job may wait, in addition to the syncs of its own commit and the previous one. */
 #define TARGET_MS      220
@@ -24,8 +29,8 @@ void pace_tick(struct pace *pace, uint32_t due_jobs, uint64_t now_ms)
 {
     if (pace->uncommitted > 0 || now_ms < pace->expires_ms)
         return;
-    pace->limit = due_jobs > LEAST_LIMIT ? FIRST_LIMIT : LEAST_LIMIT;
-    pace->small_us = UINT64_MAX;
+    pace->probes = due_jobs > LEAST_LIMIT ? PROBES : 0;
+    pace->limit = pace->probes ? PROBE_JOBS : LEAST_LIMIT;
 }
 
 void pace_add_job(struct pace *pace, struct batch *b, uint64_t now_ms)
@@ -44,6 +49,14 @@ static uint64_t jobs_at_target(const struct pace *pace, uint64_t waited_ms)
     return pace->uncommitted * TARGET_MS / (waited_ms - syncs_ms);
 }
 
+static uint64_t next_limit(const struct pace *pace, const struct batch *b, uint64_t now_ms)
+{
+    uint64_t grown = pace->uncommitted + pace->uncommitted / GROWTH_DIVISOR +
+                     GROWTH_PER_SYNC_MS * pace->sync_us / 1000;
+    uint64_t least = max_u64(LEAST_LIMIT, b->commit_bytes / BYTES_PER_DUE_JOB);
+    return max_u64(least, min_u64(grown, jobs_at_target(pace, now_ms - b->due_since_ms)));
+}
+
 void pace_on_commit(struct pace *pace, const struct batch *b, uint64_t now_ms)
 {
     if (b->commit_bytes > 0 && b->commit_bytes <= SMALL_COMMIT_BYTES) {
@@ -52,11 +65,10 @@ void pace_on_commit(struct pace *pace, const struct batch *b, uint64_t now_ms)
     }
     if (b->due_jobs == 0)
         return;
-    uint64_t waited_ms = now_ms - b->due_since_ms;
-    uint64_t growth =
-        pace->uncommitted / GROWTH_DIVISOR + GROWTH_PER_SYNC_MS * pace->sync_us / 1000;
-    uint64_t limit = min_u64(pace->uncommitted + growth, jobs_at_target(pace, waited_ms));
-    pace->limit = max_u64(limit, LEAST_LIMIT);
+    if (pace->probes > 0)
+        pace->probes--;
+    if (pace->probes == 0)
+        pace->limit = next_limit(pace, b, now_ms);
     pace->uncommitted -= b->due_jobs;
     pace->expires_ms = now_ms + PAUSE_MS;
 }

@@ -12,11 +12,12 @@ struct pace {
     uint64_t uncommitted; /* due jobs in batches that are not durable yet */
     uint64_t limit;       /* for that number */
     uint64_t expires_ms;  /* from then on, the limit says nothing about the next jobs */
-    uint64_t small_us;    /* duration of the last small commit; UINT64_MAX: none in this burst */
-    uint64_t sync_us;     /* the shorter of the last two, since one may have been a write-back */
+    uint64_t small_us;    /* duration of the last small commit */
+    uint64_t sync_us;     /* the shorter of the last two */
+    uint32_t probes;      /* how many small commits are still to come at the start of the burst */
 };
 
-/* Resets the limit after a pause, so that each burst starts with a small commit. `due_jobs` are
+/* Resets the limit after a pause, so that each burst starts with small commits. `due_jobs` are
  * waiting to become ready. */
 void pace_tick(struct pace *pace, uint32_t due_jobs, uint64_t now_ms);
 /* Counts a due job that is changed in this batch. */

@@ -19,6 +19,8 @@ struct disk {
     uint64_t sync_ms;  /* each commit has two */
     uint64_t job_us;   /* for the pages of a job */
     uint64_t saved_ms; /* of that work, a cloud volume does so much at once */
+    uint64_t stall_ms; /* the next commit takes so much longer */
+    uint64_t other_mb; /* of submits in each commit; each takes 100 ms */
 };
 
 static struct crowd crowd;
@@ -36,11 +38,13 @@ static uint64_t commit_next(struct disk *disk)
 {
     uint64_t jobs = updates_in(crowd.h.queued[0]);
     uint64_t work_ms = jobs * disk->job_us / 1000, free_ms = min_u64(work_ms, disk->saved_ms);
-    uint64_t ms = 2 * disk->sync_ms + work_ms - free_ms;
+    uint64_t ms = 2 * disk->sync_ms + work_ms - free_ms + disk->stall_ms + 100 * disk->other_mb;
     disk->saved_ms -= free_ms;
+    disk->stall_ms = 0;
     harness_advance(&crowd.h, ms, false);
     harness_commit(&crowd.h, 1);
     crowd.h.durable[0]->commit_us = ms * 1000;
+    crowd.h.durable[0]->commit_bytes += disk->other_mb << 20;
     assert_true(harness_deliver(&crowd.h));
     harness_turn(&crowd.h);
     return jobs;
@@ -98,6 +102,20 @@ static void submits_wait_briefly_on_a_cloud_volume_even_after_a_quick_burst(void
     assert_in_range(slow.took_ms, 0, JOBS * 330 / 1000);
 }
 
+static void one_slow_commit_is_not_taken_for_slow_syncs(void **unused)
+{
+    (void)unused;
+    struct burst burst = run_burst((struct disk){.sync_ms = 1, .job_us = 330, .stall_ms = 500});
+    assert_in_range(burst.longest_wait_ms, 0, 1000);
+}
+
+static void due_jobs_get_their_share_beside_bulk_submits(void **unused)
+{
+    (void)unused;
+    struct burst burst = run_burst((struct disk){.sync_ms = 1, .job_us = 10, .other_mb = 8});
+    assert_in_range(JOBS * 1000ull / burst.took_ms, 1000, JOBS);
+}
+
 static void slow_syncs_get_large_commits(void **unused)
 {
     (void)unused;
@@ -152,6 +170,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             submits_wait_briefly_on_a_cloud_volume_even_after_a_quick_burst, start, stop),
+        cmocka_unit_test_setup_teardown(one_slow_commit_is_not_taken_for_slow_syncs, start, stop),
+        cmocka_unit_test_setup_teardown(due_jobs_get_their_share_beside_bulk_submits, start, stop),
         cmocka_unit_test_setup_teardown(slow_syncs_get_large_commits, start, stop),
         cmocka_unit_test_setup_teardown(a_hundred_jobs_become_ready_together, start, stop),
         cmocka_unit_test_setup_teardown(only_jobs_that_fail_in_masses_share_their_jitter, start,
