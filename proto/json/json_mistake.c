@@ -8,7 +8,9 @@
 #include "proto/base/text/utf8.h"
 #include "proto/json/json_repair.h"
 
-#define EXCERPT_BYTES 24
+/* A long token may be a secret, so a message shows only its very start. */
+#define SHORT_TOKEN_BYTES 20
+#define EXCERPT_BYTES     6
 
 _Static_assert(VALUE_DEPTH_MAX == 32, "a message below names the depth");
 
@@ -28,9 +30,9 @@ static const struct {
     [JSON_BAD_NUMBER] = {"", " is not a valid number"},
     [JSON_INTEGER_OVERFLOW] = {"", " overflows a 64-bit integer; write it as a string"},
     [JSON_FLOAT_OVERFLOW] = {"", " overflows a 64-bit float; write it as a string"},
-    [JSON_NUL_IN_KEY] = {"the key ", " contains \\u0000, which only values may"},
+    [JSON_NUL_IN_KEY] = {"the key ", " contains \\u0000, which is allowed only in values"},
     [JSON_DUPLICATE_KEY] = {"duplicate key ", ""},
-    [JSON_TOO_DEEP] = {"arrays and objects are nested more than 32 deep at ", ""},
+    [JSON_TOO_DEEP] = {"arrays and objects are nested more than 32 levels deep at ", ""},
 };
 
 /* Returns the length of the string, word, escape or single character that `rest` starts with. */
@@ -47,9 +49,8 @@ static size_t token_length(struct slice rest)
 /* Returns how much of the token can be printed on one line of a message. */
 static size_t excerpt_length(struct slice rest, size_t token)
 {
-    size_t len = 0, bytes;
-    while (len < token && len < EXCERPT_BYTES && (bytes = utf8_sequence(rest)) &&
-           *rest.data >= ' ') {
+    size_t len = 0, bytes, most = token <= SHORT_TOKEN_BYTES ? token : EXCERPT_BYTES;
+    while (len < most && (bytes = utf8_sequence(rest)) && *rest.data >= ' ') {
         slice_skip(&rest, bytes);
         len += bytes;
     }

@@ -91,6 +91,7 @@ static void test_refuses(void **state)
         {"[1,", "line 1, column 4: expected a value, found the end of the text"},
         {"[1 2]", "column 4: expected ',' or ']', found '2'"},
         {"{\"a\":1 \"b\":2}", "column 8: expected ',' or '}', found \"b\""},
+        {"{\"token\" \"a-secret-that-is-rather-long\"}", "found \"a-sec..."},
         {"{\"a\":1,}", "column 8: expected a key in double quotes, found '}'"},
         {"{\"a\":1,\n \"\\u0061\":2}", "line 2, column 2: duplicate key \"\\u0061\""},
         {"{\"a\\u0000\":1}", "column 2: the key \"a\\u0000\" contains \\u0000"},
@@ -102,7 +103,7 @@ static void test_refuses(void **state)
         {"[1] 2", "column 5: expected nothing after the value, found '2'"},
         {"{18446744073709551615:1}", "column 2: expected a key in double quotes"},
         {"[18446744073709551615,", "line 1, column 23"},
-        {"018446744073709551615", "column 1: '018446744073709551615' is not a valid number"},
+        {"018446744073709551615", "column 1: '018446...' is not a valid number"},
         {"'a'", "column 1: expected a value, found \"'\""},
         {"\"\xff\"", "column 2: byte 0xff is not UTF-8"},
         {"\"\\ud800\"", "column 2: '\\ud800' is only half of a character"},
@@ -273,9 +274,10 @@ static void test_bounds(void **state)
     assert_int_equal(json_to_msgpack(text, 64, &out, why, sizeof(why)), 0);
     memset(text, '[', 33);
     memset(text + 33, ']', 33);
-    refused(text, 66, "32 deep");
+    refused(text, 66, "32 levels deep");
     memset(text, '[', sizeof(text));
-    refused(text, sizeof(text), "column 33: arrays and objects are nested more than 32 deep");
+    refused(text, sizeof(text),
+            "column 33: arrays and objects are nested more than 32 levels deep");
     buf_reset(&out);
     memset(text, 'a', 200);
     text[0] = text[199] = '"';

@@ -181,7 +181,7 @@ static void test_a_repeated_key_is_found_among_many_at_the_deepest_level(void **
     assert_int_equal(json_to_msgpack((char *)text.data, text.len, &out, why, sizeof why),
                      MUSTER_EINVAL);
     alarm(0);
-    assert_string_equal(why, "line 100001, column 3: duplicate key \"00000000000000000000000...");
+    assert_string_equal(why, "line 100001, column 3: duplicate key \"00000...");
     buf_fini(&text);
     buf_fini(&out);
 }
