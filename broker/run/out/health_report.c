@@ -185,7 +185,8 @@ void warn_if_retention_cut(struct broker *b, const struct history_cut *cut)
     struct findings warnings = {0};
     add_retention_warning(&warnings, b);
     if (warnings.count)
-        log_write(LEVEL_WARN, warnings.list[0].text, LOG_NO_FIELDS);
+        log_write(LEVEL_WARN, warnings.list[0].text,
+                  LOG_FIELDS(log_text("code", warnings.list[0].code)));
 }
 
 void health_report_encode(struct buf *out, const struct broker *b,

@@ -88,12 +88,12 @@ class Health(Case):
         self.assertEqual(self.json("health"), WELL)
         for _ in range(3):
             self.finish_job(meta, "--retain-for=1d")
-        text = rf"a finished job .* retain_for of 1d .* reaches back only \w+; raise {setting}\n"
+        text = rf"a finished job .* retain_for of 1d .* reaches back only \w+; raise {setting}"
         answer = self.muster("health")
         self.assertEqual(answer.out, "healthy\n")
-        self.assertRegex(answer.err, f"warning: retention_cut_short: {text}")
+        self.assertRegex(answer.err, f"warning: retention_cut_short: {text}\n")
         log = self.cluster.broker.log
-        wait_for(lambda: re.search(text, log()), log)
+        wait_for(lambda: re.search(f"{text} code=retention_cut_short\n", log()), log)
         self.assertEqual(log().count(f"raise {setting}"), 1)
         clock.set(clock.now() + 601)
         self.assertNotIn("retention_cut_short", self.cluster.muster("health").err)
