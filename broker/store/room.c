@@ -1,4 +1,4 @@
-/* room.c: the maximum space that a group needs, the disk reserve, and how to make room.
+/* room.c: the space that a group needs, the disk reserve, and how to make room.
  *
  * Consecutive rows need their own size, doubled because pages may be split in half. Rows in other
  * places also change the pages around them, but each page only once, however many rows it has. The

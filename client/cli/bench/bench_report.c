@@ -80,13 +80,17 @@ static void print_shape(const struct bench_shape *shape)
     const struct {
         uint64_t count;
         const char *what;
-    } parts[] = {{load->lanes, "kinds"},      {load->priorities, "priorities"},
-                 {load->queues, "queues"},    {shape->submitters, "submitters"},
-                 {shape->workers, "workers"}, {shape->lead, "ahead at most"}};
+    } parts[] = {{load->lanes, "kinds"},
+                 {load->priorities, "priorities"},
+                 {load->queues, "queues"},
+                 {shape->submitters, "submitters"},
+                 {shape->workers, "workers"}};
     printf(" (%" PRIu64 " jobs of %" PRIu64 " bytes", load->jobs, load->payload);
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
         if (parts[i].count > 1)
             printf(", %" PRIu64 " %s", parts[i].count, parts[i].what);
+    if (shape->lead)
+        printf(", at most %" PRIu64 " jobs ahead", shape->lead);
     printf("%s%s)\n", load->single ? ", one per message" : "", shape->curve ? ", encrypted" : "");
 }
 

@@ -26,7 +26,7 @@ static const struct option_row rows[] = {
     {"backlog", OPTION_COUNT, "N",
      "number of extra jobs waiting in the same queue during the run (0)", VALUE(backlog), 0,
      1000000000},
-    {"lead", OPTION_COUNT, "N", "submit at most N jobs ahead of the workers (no limit)",
+    {"lead", OPTION_COUNT, "N", "submit at most N jobs ahead of the workers; N >= 128 (no limit)",
      VALUE(lead), 2 * BENCH_PROCESSES_MAX, 1000000000},
     {"lanes", OPTION_COUNT, "N", "number of job kinds to cycle through (1)", VALUE(lanes), 1,
      BENCH_LANES_MAX},
