@@ -213,7 +213,8 @@ static void test_numbers_are_read_and_printed_as_libc_does(void **state)
         (void)snprintf(text, sizeof text, "%.*f", 1 + (int)rng_below(&rng, 10), real);
         assert_true(compare_with_reference(slice_str(text), ROOM));
         real = strtod(text, NULL);
-        (void)snprintf(text + strlen(text), sizeof "e-30", "e%d", (int)rng_below(&rng, 61) - 30);
+        size_t len = strlen(text);
+        (void)snprintf(text + len, sizeof text - len, "e%d", (int)rng_below(&rng, 61) - 30);
         assert_true(compare_with_reference(slice_str(text), ROOM));
         for (int digits = 15; digits == 15 || strtod(text, NULL) != real; digits++)
             (void)snprintf(text, sizeof text, "%.*g", digits, real);
