@@ -58,7 +58,7 @@ const TITLES = /** @type {Record<string, string>} */ ({
   sql_jobs_refused: "Jobs from SQL were refused",
   parked_full: "A queue is refusing new jobs",
   queue_full: "A queue is full",
-  retention_cut_short: "Finished jobs are being deleted early",
+  retention_cut_short: "The history is full",
   no_standby: "The standby is gone",
   standby_lags: "The standby is lagging behind",
   standby_disk_low: "The standby's disk is nearly full",
@@ -130,8 +130,7 @@ function otherQueueWorkerHint(kind, workers) {
   return ` Worker ${worker.name} handles ${kind}, but only in ${abbreviateNames(worker.queues)}.`;
 }
 
-/** Reports the kinds in a queue that no worker handles.
- * @param {Queue} queue @param {ReturnType<typeof waitingKindsOf>} waiting
+/** @param {Queue} queue @param {ReturnType<typeof waitingKindsOf>} waiting
  * @param {Worker[]} workers @returns {Promise<Item>} */
 async function missingWorkerItem(queue, waiting, workers) {
   const name = queue.queue;
