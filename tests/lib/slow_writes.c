@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 #define OPERATION_US 333
@@ -42,9 +43,10 @@ ssize_t writev(int fd, const struct iovec *parts, int count)
 int fdatasync(int fd)
 {
     unsigned us = operations * OPERATION_US;
+    struct timespec wait = {.tv_sec = us / 1000000, .tv_nsec = us % 1000000 * 1000L};
     (void)fd;
     operations = 0;
-    (void)usleep(us);
+    (void)nanosleep(&wait, NULL);
     (void)dprintf(log_fd, "%u\n", us);
     return 0;
 }

@@ -5,7 +5,7 @@
 /* Args that are left out still have to be read, for their checksum. */
 #define PAGE_SKIPPED_MAX (1u << 20)
 #define DUE_SKIPPED_MAX  (32u << 20)
-#define ROWS_GROWTH      8ull /* records are large, so copying them again and again would take long */
+#define ROWS_GROWTH      8ull /* records are large, so they should be copied rarely */
 
 /* A growing array of records. It lies in the batch, because the core keeps the page. */
 struct rows {
