@@ -3,7 +3,7 @@
 #include "broker/core/jobs/inner.h"
 
 #define MASS_FAILURES    1000 /* in a queue within ten seconds */
-#define JITTER_NEIGHBORS 16   /* so many consecutive jobs then get the same delay */
+#define JITTER_NEIGHBORS 16   /* this many consecutive jobs then get the same delay */
 
 static struct slice worker_of(struct core *core, const struct job *job, const struct run_end *end)
 {
@@ -200,16 +200,16 @@ static bool give_up(struct core *core, struct job *job, enum attempt_outcome out
 }
 
 /* Jitter would shuffle a failing backlog, and each retry would then rewrite a page for a single
- * job. When a queue's jobs fail in masses, neighbors in the store share their jitter and stay
+ * job. When many of a queue's jobs fail at once, neighbors in the store share their jitter and stay
  * together. */
 static uint64_t draw_backoff_ms(struct core *core, const struct job *job)
 {
     struct queue *queue = lane_at(core, job->head.lane)->queue;
     uint64_t neighborhood = job->head.id / (JITTER_NEIGHBORS * ID_STEP);
     struct rng shared = {.state = neighborhood << 16 ^ job->head.failures};
-    bool in_masses = meter_recent_count(core, queue, RATE_FAILED) > MASS_FAILURES;
+    bool is_mass_failure = meter_recent_count(core, queue, RATE_FAILED) > MASS_FAILURES;
     return backoff_delay_ms(&job->spec->backoff, job->head.failures,
-                            in_masses ? &shared : &core->rng);
+                            is_mass_failure ? &shared : &core->rng);
 }
 
 void change_fail(struct core *core, struct job *job, const struct run_end *end,

@@ -63,8 +63,8 @@ struct http_options {
     /* The headers have arrived. May answer; otherwise, the body is read and `handle` called. */
     void (*begin)(struct request *r);
     void (*handle)(struct request *r);
-    /* Must answer that the body is too large, that there is no memory for it or the answer, or that
-     * it has waited too long for its turn (MUSTER_ETIMEOUT). */
+    /* Must send an error response. It is called if the body is too large, if memory runs out, or
+     * if the body has waited too long for its turn (MUSTER_ETIMEOUT). */
     void (*refuse)(struct request *r, int error);
     /* Called last for each request, whether or not it was answered. */
     void (*end)(struct request *r);

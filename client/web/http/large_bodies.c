@@ -1,8 +1,8 @@
 /* large_bodies.c: reads a large body only while the ones that came before it hold little memory.
  *
  * Only bytes that have arrived count, so a client cannot hold up others by announcing a body that
- * it does not send. A request that is slow to arrive or to be answered leaves the line, and goes on
- * without holding up others. */
+ * it does not send. If a request takes too long to arrive or to be answered, it leaves the line.
+ * It is still served, but no longer holds up others. */
 #include "client/web/http/large_bodies.h"
 
 #include "proto/base/os/clock.h"

@@ -24,7 +24,7 @@ struct body_turn {
 /* Whether the body may grow to `bytes` now. If not, the caller must suspend the request, which is
  * resumed when its turn comes. */
 bool large_bodies_may_read(struct large_bodies *l, struct body_turn *t, size_t bytes);
-/* Call when the body is complete. Its turn goes on while the request is handled. */
+/* Call when the body is complete. The request keeps its turn while it is being handled. */
 void large_bodies_extend_turn(struct body_turn *t);
 /* Call when the body has been freed. */
 void large_bodies_end_turn(struct large_bodies *l, struct body_turn *t);

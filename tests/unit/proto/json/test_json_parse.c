@@ -107,7 +107,7 @@ static void test_mutated_text(void **state)
 
 static void generate_value(struct rng *rng, int depth, struct buf *out);
 
-/* Keys repeat in some objects, also with another spelling. */
+/* Some objects have duplicate keys, and one of the duplicates may be written with an escape. */
 static void generate_object(struct rng *rng, int depth, struct buf *out)
 {
     static const char *const prefixes[] = {"", "k", "\\u006b", "a long prefix of many keys "};

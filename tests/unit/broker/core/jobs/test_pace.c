@@ -1,5 +1,5 @@
 /* A burst of due jobs on different disks, in virtual time: others wait briefly, and the burst does
- * not crawl. Jobs that fail in masses keep their neighbors. */
+ * not crawl. In a mass failure, neighboring jobs share their jitter. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -155,7 +155,7 @@ static uint64_t fail_jobs(uint32_t count)
     return delays;
 }
 
-static void only_jobs_that_fail_in_masses_share_their_jitter(void **unused)
+static void jitter_is_shared_only_in_a_mass_failure(void **unused)
 {
     (void)unused;
     crowd.on_committed = count_delays;
@@ -174,8 +174,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(due_jobs_get_their_share_beside_bulk_submits, start, stop),
         cmocka_unit_test_setup_teardown(slow_syncs_get_large_commits, start, stop),
         cmocka_unit_test_setup_teardown(a_hundred_jobs_become_ready_together, start, stop),
-        cmocka_unit_test_setup_teardown(only_jobs_that_fail_in_masses_share_their_jitter, start,
-                                        stop),
+        cmocka_unit_test_setup_teardown(jitter_is_shared_only_in_a_mass_failure, start, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
