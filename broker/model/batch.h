@@ -24,7 +24,7 @@
 /* Changing a job rewrites its args. Work on many jobs pauses after this many bytes of them, until
  * the next commit, so that other work does not have to wait long. */
 #define SLICE_ARGS_BYTES (4u << 20)
-#define SMALL_ARGS_BYTES 4096 /* a job with no more than this need not wait for such a pause */
+#define SMALL_ARGS_BYTES 4096 /* a job with no more than this does not cause such a pause */
 
 #define REPLY_MAX (64u << 20) /* bytes of one answer */
 

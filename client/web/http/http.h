@@ -64,7 +64,7 @@ struct http_options {
     void (*begin)(struct request *r);
     void (*handle)(struct request *r);
     /* Must send an error response. It is called if the body is too large, if memory runs out, or
-     * if the body has waited too long for its turn (MUSTER_ETIMEOUT). */
+     * if the body does not get its turn (MUSTER_ETIMEOUT or MUSTER_ESHUTDOWN). */
     void (*refuse)(struct request *r, int error);
     /* Called last for each request, whether or not it was answered. */
     void (*end)(struct request *r);

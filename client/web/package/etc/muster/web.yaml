@@ -24,7 +24,7 @@
 # How long the watch token of a submitted job is valid.
 #watch-time: 24h
 
-# How long to wait for a broker to respond.
+# How long to wait for a broker to respond, and how long a large request body waits for its turn.
 #timeout: 5s
 # Maximum size of a request body, or of one line of a bulk submit. By default, it is four times the
 # broker's max-payload, from 4MiB to 128MiB.
