@@ -30,6 +30,9 @@ int json_to_msgpack_wide(const char *text, size_t len, struct buf *out, char *wh
                          size_t why_size) MUSTER_MUSTCHECK;
 /* Returns the minimum size of the msgpack value for a JSON text; much faster than converting it. */
 size_t json_least(struct slice text);
+/* Returns the position after the string that begins at `at`; past the end of the text if the string
+ * does not end. */
+size_t json_string_end(const char *text, size_t len, size_t at);
 /* Whether the text ends inside a string, an array or an object. */
 bool json_is_unterminated(struct slice text);
 /* Converts one msgpack value to compact JSON text, by the rules for handlers: bin becomes base64,

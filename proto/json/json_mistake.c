@@ -6,6 +6,7 @@
 #include "proto/base/limits.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/utf8.h"
+#include "proto/json/json.h"
 #include "proto/json/json_repair.h"
 
 /* A long token may be a secret, so a message shows only its very start. */

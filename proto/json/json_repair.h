@@ -15,9 +15,6 @@ int json_repair(struct slice text, struct buf *out) MUSTER_MUSTCHECK;
  */
 int json_big_ints_to_floats(struct slice text, struct buf *out) MUSTER_MUSTCHECK;
 
-/* Returns the position after the string that begins at `at`; past the end of the text if the string
- * does not end. */
-size_t json_string_end(const char *text, size_t len, size_t at);
 /* Returns the length of the number, literal or other unquoted word that the text starts with. */
 size_t json_word_length(struct slice text);
 

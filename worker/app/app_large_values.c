@@ -3,7 +3,6 @@
 #include "worker/app/app_large_values.h"
 
 #include "proto/json/json.h"
-#include "proto/json/json_repair.h"
 
 static void append_as_json_string(struct slice value, struct buf *out)
 {
