@@ -58,8 +58,8 @@ static uint64_t time_field_ms(const json_t *object, const char *key)
     return time_read(json_text(object, key), &ms, why) ? 0 : ms;
 }
 
-/* Returns the attempt that the event is about, or NULL. It need not be the last one, since the job
- * may have run again. */
+/* Returns the attempt that a failure or snooze is about, or NULL. It need not be the last one,
+ * since the job may have run again, even within the event's millisecond. */
 static const json_t *find_attempt_of_event(const json_t *job, const json_t *event)
 {
     const json_t *attempts = json_object_get(job, "attempts");
@@ -67,6 +67,7 @@ static const json_t *find_attempt_of_event(const json_t *job, const json_t *even
         const json_t *attempt = json_array_get(attempts, i);
         if (time_field_ms(attempt, "started_at") <= time_field_ms(event, "time") &&
             time_field_ms(attempt, "ended_at") &&
+            strcmp(json_text(attempt, "outcome"), "completed") != 0 &&
             strcmp(json_text(attempt, "code"), json_text(event, "code")) == 0)
             return attempt;
     }

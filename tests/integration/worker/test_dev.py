@@ -95,6 +95,15 @@ class Dev(UpCase):
         self.start("dev", *ANY_PORT, *COMMAND)
         self.assertEqual(self.wait_job_state(job, "completed")["failures"], 0)
 
+    def test_a_snooze_keeps_its_reason_when_the_job_completes_at_once(self):
+        self.save_file("app.py", APP % 1)
+        dev = self.start("dev", *ANY_PORT, *COMMAND)
+        self.wait_printed(dev, "application 1 starts")
+        for _ in range(100):
+            self.post_job(args={"snooze": "not yet"})
+        self.wait_printed(dev, r" snoozed .*id=\w+$", 100)
+        self.assertEqual(dev.out().count(": not yet "), 100)
+
     def test_files_that_the_application_has_loaded(self):
         self.save_file("app/app.py", LISTS_ITS_FILES + APP % 1)
         self.save_file("app/texts.json", "1")
