@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "broker/model/arrived_expired.h"
+#include "proto/base/compare.h"
 #include "proto/base/limits.h"
 #include "proto/json/json.h"
 #include "proto/model/backoff.h"
@@ -31,16 +32,11 @@ static struct buf *const *list_draft_buffers(struct draft *d, struct buf *ret[BU
     return ret;
 }
 
-static uint32_t min_as_u32(uint64_t a, uint64_t b)
-{
-    return (uint32_t)(a < b ? a : b);
-}
-
 void draft_init(struct draft *d, uint64_t max_payload, uint64_t max_memory)
 {
     struct buf *all[BUFFERS];
-    *d = (struct draft){.args_max =
-                            min_as_u32(max_payload * JSON_PER_BYTE, max_memory / MEMORY_PER_BYTE)};
+    uint64_t args_max = min_u64(max_payload * JSON_PER_BYTE, max_memory / MEMORY_PER_BYTE);
+    *d = (struct draft){.args_max = (uint32_t)args_max};
     for (int i = 0; i < BUFFERS; i++)
         buf_init(list_draft_buffers(d, all)[i], VALUE_MAX);
 }
