@@ -52,7 +52,7 @@ static int read_lane(struct store *s, struct op *op, struct cursor *c, struct pa
     int error = cursor_seek(c, key_ready(&k, op->page.lane, op->page.priority, op->page.after + 1));
     while (!error && in_lane(c, &k)) {
         uint64_t seq = key_u64_at(c->key, 5);
-        bool full = rows->count >= op->page.max_rows || rows->bytes >= op->page.max_bytes ||
+        bool full = rows->count >= rows->max || rows->bytes >= op->page.max_bytes ||
                     rows->skipped_bytes >= PAGE_SKIPPED_MAX;
         if (rows->count && full) {
             op->page.end = false;
@@ -82,7 +82,7 @@ static int read_due(struct store *s, struct op *op, struct cursor *c, struct pag
     if (!error && slice_eq(c->key, key_slice(&k)))
         error = cursor_next(c);
     while (!error) {
-        if (rows->count >= op->due.max_rows || rows->skipped_bytes >= DUE_SKIPPED_MAX) {
+        if (rows->count >= rows->max || rows->skipped_bytes >= DUE_SKIPPED_MAX) {
             op->due.end = false;
             return 0;
         }
