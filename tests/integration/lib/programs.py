@@ -15,6 +15,7 @@ import time
 
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.02, 0.3  # seconds between two looks
 PATIENCE = 30.0  # seconds that a program with sanitizers may need on a busy machine
+NO_QUARANTINE = {"ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=0"}  # It would hold freed memory.
 SANITIZER = re.compile(r"(ERROR|SUMMARY): \w+Sanitizer|runtime error:|Assertion .* failed")
 PR_SET_PDEATHSIG = 1
 GIVEN_PORTS = pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range")

@@ -8,11 +8,10 @@ import threading
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 
 from lib.main import main
-from lib.programs import PATIENCE, wait_for
+from lib.programs import NO_QUARANTINE, PATIENCE, wait_for
 from lib.web import Answer, WebCase
 from lib.web_access import TokenCase
 
-NO_QUARANTINE = {"ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=0"}  # It would hold freed bodies.
 MIB = 1 << 20
 PADDING = b" " * 3 * MIB  # makes a body large without burdening the broker
 LINE_BYTES = 12 * MIB  # more than enough to make later bodies wait

@@ -6,14 +6,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import NO_QUARANTINE, wait_for
 from lib.released import FIFTH, SIXTH, Mixed
 from lib.serve import SERVE
 from lib.web import WebCase
 
 LARGEST, TOO_LARGE = json.dumps(LARGEST_TEXT), json.dumps(LARGEST_TEXT + "x")
 LINE = f'{{"kind":"count","args":{LARGEST}}}\n'
-NO_QUARANTINE = {"ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=0"}  # It would hold freed jobs.
 
 
 class LargeCase(WebCase):
