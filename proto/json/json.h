@@ -10,9 +10,9 @@
 
 #define JSON_GROWTH 6 /* most JSON bytes per byte of msgpack whose keys are strings: \u0000 */
 
-/* Use this instead of json_loadb(). Returns 0 and a new reference; MUSTER_EINVAL, with the reason
- * in `problem` unless that is NULL; or MUSTER_ENOMEM. After an error, *ret is NULL. */
-int json_load(struct slice text, size_t flags, json_t **ret, json_error_t *problem);
+/* Use this instead of json_loadb(). Returns 0 and a new reference, MUSTER_EINVAL or MUSTER_ENOMEM.
+ * After an error, *ret is NULL. */
+int json_load(struct slice text, size_t flags, json_t **ret);
 
 /* Converts JSON text to one msgpack value and appends it to `out`. Returns 0, MUSTER_EINVAL (why:
  * line, column, error), MUSTER_ETOOBIG or MUSTER_ENOMEM. Integers beyond 64 bits, NaN and duplicate

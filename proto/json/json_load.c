@@ -60,22 +60,21 @@ __attribute__((constructor)) static void install_allocator(void)
     json_set_alloc_funcs(tracked_malloc, tracked_free);
 }
 
-static int parse_catching_out_of_memory(struct slice text, size_t flags, json_t **ret,
-                                        json_error_t *problem)
+static int parse_catching_out_of_memory(struct slice text, size_t flags, json_t **ret)
 {
     if (setjmp(parser->back) != 0)
         return MUSTER_ENOMEM;
-    *ret = json_loadb((const char *)text.data, text.len, flags, problem);
+    *ret = json_loadb((const char *)text.data, text.len, flags, NULL);
     return *ret ? 0 : MUSTER_EINVAL;
 }
 
-int json_load(struct slice text, size_t flags, json_t **ret, json_error_t *problem)
+int json_load(struct slice text, size_t flags, json_t **ret)
 {
     struct parser p;
     buf_init(&p.log, SIZE_MAX);
     *ret = NULL;
     parser = &p;
-    int error = parse_catching_out_of_memory(text, flags, ret, problem);
+    int error = parse_catching_out_of_memory(text, flags, ret);
     parser = NULL;
     if (error == MUSTER_ENOMEM)
         free_leaked_allocations(&p.log);

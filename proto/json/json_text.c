@@ -316,7 +316,7 @@ static json_t *to_tree(struct slice value, bool marked)
     struct writer w = {.out = &text, .for_jansson = true, .marked = marked};
     json_t *tree = NULL;
     if (!put_checked(value, &w))
-        (void)json_load(buf_slice(&text), JSON_DECODE_ANY | JSON_ALLOW_NUL, &tree, NULL);
+        (void)json_load(buf_slice(&text), JSON_DECODE_ANY | JSON_ALLOW_NUL, &tree);
     buf_fini(&text);
     return tree;
 }

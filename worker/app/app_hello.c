@@ -256,7 +256,7 @@ const char *app_hello_parse(struct slice line, const struct app_options *o, stru
 
     (void)encoding_check_and_skip_bom(&line);
     *ret = (struct app_hello){0};
-    (void)json_load(line, 0, &ret->tree, NULL);
+    (void)json_load(line, 0, &ret->tree);
     if (!json_is_integer(get_hello_field(ret, "hello")))
         rule = hello_rule;
     else if (token &&

@@ -15,7 +15,7 @@ static void parse_and_forward_event(struct feed_listener *l, const struct ring_r
         return;
     size_t bytes = record->text.len - (size_t)(text - record->text.data);
     json_t *event;
-    if (json_load(slice_of(text, bytes), JSON_DISABLE_EOF_CHECK, &event, NULL) == 0)
+    if (json_load(slice_of(text, bytes), JSON_DISABLE_EOF_CHECK, &event) == 0)
         s->on_event_json(s, event);
     json_decref(event);
 }

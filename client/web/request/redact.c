@@ -143,7 +143,7 @@ static bool is_hidden_quoted_key(struct slice quoted)
     if (!memchr(quoted.data, '\\', quoted.len))
         return is_hidden_key(without_quotes(quoted));
     json_t *key;
-    int error = json_load(quoted, JSON_DECODE_ANY, &key, NULL);
+    int error = json_load(quoted, JSON_DECODE_ANY, &key);
     if (error)
         return error == MUSTER_ENOMEM; /* the key is unknown, so it may be a hidden one */
     bool is_hidden = is_hidden_key(slice_str(json_string_value(key)));

@@ -393,7 +393,7 @@ static void test_late_mistake(void **state)
     while (text.len < 600000)
         assert_int_equal(buf_append(&text, "0,", 2), 0);
     alarm(10);
-    assert_int_equal(json_load(buf_slice(&text), 0, &tree, NULL), MUSTER_EINVAL);
+    assert_int_equal(json_load(buf_slice(&text), 0, &tree), MUSTER_EINVAL);
     alarm(0);
     buf_fini(&text);
 }

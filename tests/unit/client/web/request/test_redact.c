@@ -78,7 +78,7 @@ static const char *shown_text(const char *key, const char *text)
     wire_cstr(&packed, key);
     wire_cstr(&packed, text);
     assert_int_equal(redact_to_json(buf_slice(&packed), &json), 0);
-    assert_int_equal(json_load(buf_slice(&json), 0, &tree, NULL), 0);
+    assert_int_equal(json_load(buf_slice(&json), 0, &tree), 0);
     (void)snprintf(shown, sizeof shown, "%s", json_text(tree, key));
     json_decref(tree);
     buf_fini(&packed);
