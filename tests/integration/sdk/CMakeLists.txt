@@ -5,7 +5,7 @@ muster_integration(celery_compared celery_kills celery_move.Newest celery_move.I
 muster_integration(celery_access.Newest celery_access.Installed celery_cancels celery_move.Keys)
 muster_integration(celery_disturbed celery_pools.Newest celery_pools.Installed celery_sending.Newest
                    celery_sending.Installed celery_workers)
-muster_integration(celery_deploys.Newest celery_deploys.Installed)
+muster_integration(celery_deploys.Newest celery_deploys.Installed celery_pools.Descriptors)
 muster_integration(bullmq bullmq_compared bullmq_disturbed bullmq_kills bullmq_offline
                    bullmq_blocked bullmq_history bullmq_random bullmq_schedulers)
 muster_integration(sidekiq sidekiq_compared sidekiq_kills sidekiq_unchanged)

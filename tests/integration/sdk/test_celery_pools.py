@@ -11,10 +11,10 @@ from lib.programs import let_time_pass, wait_for
 class Pools(CeleryCase):
     settings = {"lease": "10s"}
 
-    def check_shutdown_before_the_start(self, number):
+    def check_shutdown_before_the_start(self, number, app="shop"):
         """The second task is in the pool, but the child that would run it is still loading."""
         self.run_python("wait.delay('slow children'); mark.apply_async(task_id='second')")
-        worker = self.start_worker("-c", "1", "--max-tasks-per-child=1",
+        worker = self.start_worker("-c", "1", "--max-tasks-per-child=1", app=app,
                                    SETTINGS=json.dumps({"worker_proc_alive_timeout": 120}))
         self.await_notes("start")
         self.open_gate("slow children")
@@ -76,10 +76,10 @@ class Newest(Pools):
         self.run_python("""
             from muster.celery._start_gate import StartGate, pass_gate
             gate = StartGate()
-            assert pass_gate(gate.fd, "early")
+            assert pass_gate(gate.key, "early")
             gate.shut()
             if not os.fork():
-                os._exit(pass_gate(gate.fd, "late"))
+                os._exit(pass_gate(gate.key, "late"))
             assert (os.wait()[1], list(gate.take_tokens())) == (0, ["early"])""")
 
     def test_gevent(self):
@@ -102,6 +102,47 @@ class Newest(Pools):
         self.assertTrue(was_idle or not has_shrunk)
         self.open_gate("b")
         wait_for(lambda: "Scaling down" in worker.log(), "the idle pool shrinks")
+
+
+class Descriptors(Pools):
+    """Logs, retries and the gate's tokens must not end up in the application's own files."""
+
+    def check_files_stay_empty(self, task, *flags, **more):
+        worker = self.start_worker("-c", "1", "--without-mingle", *flags, app="unforked", **more)
+        self.run_python(f"app.send_task('shop.{task}')")
+        self.wait_job(task, "completed")
+        self.assertEqual((self.folder / "export").read_text(), "")
+        return worker
+
+    def check_export(self, *flags, **more):
+        worker = self.check_files_stay_empty("export", *flags, **more)
+        [job] = self.jobs("export")
+        self.assertIn("export 1", self.muster("logs", job["id"]).out)
+        return worker
+
+    def test_spawn(self):
+        self.check_export()
+        self.check_retries_survive()
+
+    def test_a_shutdown_returns_a_task_that_no_spawned_child_has_started(self):
+        self.check_shutdown_before_the_start(signal.SIGQUIT, app="unforked")
+
+    def test_forkserver(self):
+        self.check_export(START_METHOD="forkserver")
+
+    def test_a_process_that_has_closed_its_descriptors(self):
+        self.check_files_stay_empty("export_in_daemon", START_METHOD="fork")
+
+    def test_a_custom_pool(self):
+        """Its children cannot reach the gate, so a shutdown must not return their tasks."""
+        worker = self.check_export("-P", "custom", CELERY_CUSTOM_WORKER_POOL="unforked:CustomPool")
+        self.run_python("wait.delay('gate')")
+        self.await_notes("start")
+        worker.signal(signal.SIGTERM)
+        wait_for(lambda: "draining" in [one["state"] for one in self.json("workers")], "it stops")
+        self.open_gate("gate")
+        worker.wait()
+        self.wait_job("wait", "completed")
 
 
 class Installed(Pools):

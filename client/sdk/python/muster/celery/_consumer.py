@@ -86,7 +86,7 @@ class MusterStep(bootsteps.StartStopStep):
 
     def start(self, consumer: Any) -> None:
         self._transport = consumer.connection.transport
-        self._dispatcher = Dispatcher(consumer, self._jobs, self._link.report_writer.fileno())
+        self._dispatcher = Dispatcher(consumer, self._jobs, self._link.report_key)
         if not self._has_hooks:  # Celery may restart its consumer
             self._install_hooks(consumer)
         self._note_served_queues()

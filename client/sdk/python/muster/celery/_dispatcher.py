@@ -27,11 +27,11 @@ _known_queues: set[str] = set()
 
 
 class Dispatcher:
-    def __init__(self, consumer: Any, jobs: OpenJobs, report_fd: int) -> None:
+    def __init__(self, consumer: Any, jobs: OpenJobs, report_key: str) -> None:
         self._consumer = consumer
         self._app = consumer.app
         self._jobs = jobs
-        self._report_fd = report_fd
+        self._report_key = report_key
         self._transport = consumer.connection.transport
         self._control_queue = control_queue(self._app.conf.control_exchange)
         self._node = Pidbox(consumer).node
@@ -171,7 +171,7 @@ class Dispatcher:
         headers = message["headers"]
         has_attempts = job.line["attempt"] < job.line["max_attempts"]
         identity = identify(message) if has_attempts else None
-        job.run = Run(job.token, headers.get("retries", 0), identity, self._report_fd)
+        job.run = Run(job.token, headers.get("retries", 0), identity, self._report_key)
         job.eta = headers.pop("eta", None)  # muster has waited, unless somebody chose Run now
 
         message["properties"]["delivery_tag"] = job.token

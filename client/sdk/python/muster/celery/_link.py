@@ -8,6 +8,7 @@ from contextlib import suppress
 
 from .._worker.channel import Channel, Line
 from ..cli import find_program
+from . import _inherited
 from ._publish import LONGEST_RUN
 from ._run import REPORT_MAX
 
@@ -27,9 +28,11 @@ class Link:
             self.channel = self._start_child()
 
         # Running tasks report to the worker's main process through this pair.
-        self.reports, self.report_writer = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.reports, writer = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.reports.setblocking(False)
-        self.report_writer.setblocking(False)
+        with writer:
+            writer.setblocking(False)
+            self.report_key = _inherited.share(writer)
         self._is_draining = False  # muster-worker has said that no more jobs come
 
     @property
@@ -106,6 +109,6 @@ class Link:
         """Waits for the child, which holds the last answers until a broker has stored them."""
         self.channel.close()
         self.reports.close()
-        self.report_writer.close()
+        _inherited.unshare(self.report_key)
         if self._child:
             self._child.wait()

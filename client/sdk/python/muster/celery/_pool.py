@@ -5,6 +5,7 @@ from typing import Any
 from uuid import uuid4
 
 from celery import signals
+from celery.concurrency import prefork
 from celery.exceptions import TaskRevokedError, TimeLimitExceeded, WorkerLostError
 from celery.worker import state
 
@@ -14,17 +15,14 @@ from ._run import Traced, exception_of, task_ids, trace
 from ._start_gate import StartGate
 
 
-def is_prefork(pool: Any) -> bool:
-    return bool(pool.uses_semaphore)
-
-
 class PoolHooks:
     """Create it before the pool forks. Its callbacks may come from the threads of a pool."""
 
     def __init__(self, pool: Any, jobs: OpenJobs) -> None:
         self._pool = pool
         self._jobs = jobs
-        self._gate = StartGate() if is_prefork(pool) else None  # the others start a task at once
+        # Celery's other pools start a task at once, and a custom one may not pass on the gate.
+        self._gate = StartGate() if isinstance(pool, prefork.TaskPool) else None
         self._in_pool_at_shutdown: list[OpenJob] = []
 
     def install(self) -> None:
@@ -48,7 +46,7 @@ class PoolHooks:
 
         job.request = request
         job.run.task_module = request.task.__module__
-        job.run.gate_fd = self._gate.fd if self._gate else None
+        job.run.gate_key = self._gate.key if self._gate else None
         canvas = request.message.payload[2]  # after the args and kwargs
         job.run.successor_ids = tuple(task_ids(canvas))
         job.run.chord_id = request.group if request.chord else None

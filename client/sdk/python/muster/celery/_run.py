@@ -1,5 +1,4 @@
 """One run of a task, as the pool sees it. With prefork, this is in a child of the worker."""
-import io
 import logging
 import os
 import sys
@@ -20,6 +19,7 @@ from celery.utils.serialization import get_pickleable_exception
 
 from .._values import to_json
 from .._worker.failure_log import cause_of, format_summary, format_traceback
+from . import _inherited
 from ._envelope import Envelope, Message
 from ._start_gate import pass_gate
 
@@ -77,9 +77,9 @@ class Run:
     token: str
     retries: int
     identity: tuple[object, ...] | None  # None if the job has no attempt left for a retry
-    report_fd: int  # a datagram socket, which the worker's main process reads
+    report_key: str  # of a datagram socket, which the worker's main process reads
     worker_pid: int = field(default_factory=os.getpid)
-    gate_fd: int | None = None  # of the StartGate, with prefork
+    gate_key: str | None = None  # of the StartGate, with prefork
     chord_id: str | None = None  # the ID of its group, if that is the header of a chord
     successor_ids: tuple[object, ...] = ()  # of the tasks in its chain, callbacks and chord
     task_module: str = ""
@@ -132,11 +132,9 @@ class Run:
 
     def _report(self, topic: str, data: bytes) -> bool:
         """Tells the main process at once if it has room, since the task may yet be killed."""
-        # eventlet's os.write() would wait, and fails if two tasks call it at the same time.
-        with suppress(OSError), io.FileIO(self.report_fd, "w", closefd=False) as reports:
+        with suppress(OSError):
             header = f"{topic} {self.token} ".encode()
-            written = reports.write(header + data)
-            return bool(written)
+            return _inherited.send(self.report_key, header + data)
         return False
 
 
@@ -235,7 +233,7 @@ def exception_of(info: Any) -> BaseException:
 
 def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced | None:
     """Calls Celery's tracer, which runs the task. Returns None if it may no longer start."""
-    if run.gate_fd is not None and not pass_gate(run.gate_fd, run.token):
+    if run.gate_key and not pass_gate(run.gate_key, run.token):
         return None
 
     _capture_logs(run.task_module)

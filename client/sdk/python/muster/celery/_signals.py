@@ -15,8 +15,6 @@ from celery import signals
 from celery.concurrency import solo
 from celery.worker import state
 
-from ._pool import is_prefork
-
 # The names of Celery's handlers.
 _WARM = "worker_Warm"
 _COLD = "worker_Cold"
@@ -25,7 +23,7 @@ _COLD = "worker_Cold"
 def _can_defer(handler_name: str, pool: Any) -> bool:
     """A task in this process may be waiting for worker_shutting_down, and may block the loop."""
     if handler_name == _WARM:
-        return is_prefork(pool)
+        return bool(pool.uses_semaphore)  # prefork
     return not isinstance(pool, solo.TaskPool)
 
 
