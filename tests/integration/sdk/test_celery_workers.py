@@ -31,8 +31,40 @@ app.control.add_consumer("celery")
 held[0].get(60)
 """
 
+HELLO_WITH_A_LIST = """
+from celery.worker.control import Panel, hello
+
+def hello_with_a_list(*arguments, **options):
+    reply = hello(*arguments, **options)
+    return reply and {**reply, "revoked": list(reply["revoked"])}
+
+Panel.data["hello"] = hello_with_a_list
+"""
+
+JOINS_LATE = """
+import threading
+import muster
+from celery import signals
+from muster._worker.channel import Channel
+from muster.celery import _control
+from notes import note
+
+send_hello = Channel.send_hello
+Channel.send_hello = lambda *arguments: threading.Timer(0.3, send_hello, arguments).start()
+_control._WORKERS_TIMEOUT = 60
+
+@signals.worker_ready.connect
+def note_joined(**_):
+    note("joined", any("shop.mark" in one["kinds"] for one in muster.api("GET", "workers")))
+"""
+
 
 class Workers(CeleryCase):
+    def test_a_worker_is_ready_only_when_commands_reach_it(self):
+        (self.folder / "joins_late.py").write_text(JOINS_LATE)
+        self.start_worker("--include=joins_late")
+        self.assertEqual(self.await_notes("joined"), [[True]])
+
     def test_changing_queues(self):
         for start in self.start_worker, self.start_under_muster:
             worker = start()
@@ -55,6 +87,21 @@ class Workers(CeleryCase):
         self.open_gate("gate")
         self.await_notes("revoked", 5)
         self.assertEqual(self.await_notes("mark"), [["last"]])
+
+    def test_revoked_ids_travel_in_both_forms(self):
+        """Celery 5.7 sends a list. Older versions add the times, by which the IDs expire."""
+        (self.folder / "newer.py").write_text(HELLO_WITH_A_LIST)
+        self.start_worker("-P", "solo", "--without-mingle", "-n", "dict@test")
+        self.start_worker("-P", "solo", "--without-mingle", "-n", "list@test", "--include=newer")
+        wait_for(lambda: {"dict:test", "list:test"} <= {w["name"] for w in self.json("workers")},
+                 "both have joined", 90)
+        self.run_python("""
+            revoked = ids = [f"{n:036}" for n in range(2001)]
+            for form in list, dict, list:
+                name = f"{form.__name__}@test"
+                replies = app.control.inspect([name], timeout=60).hello("new@test", revoked)
+                revoked = replies[name]["revoked"]
+                assert type(revoked) is form and sorted(revoked) == ids[1:], revoked""")
 
     def test_a_revoke_spares_a_task_that_starts_after_it_was_listed(self):
         self.start_worker()

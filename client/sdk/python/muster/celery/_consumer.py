@@ -13,9 +13,9 @@ from celery.worker import state
 from celery.worker.consumer import Mingle
 
 from ._autoscale import ShrinkGuard
-from ._control import worker_name
+from ._control import await_reachable, control_queue, worker_name
 from ._dispatcher import Dispatcher
-from ._hello import QUEUES_MAX, TASKS_MAX, build_hello
+from ._hello import QUEUES_MAX, TASKS_MAX, build_hello, own_control_kind
 from ._link import DRAINING, Link
 from ._open_jobs import OpenJobs
 from ._pool import PoolHooks
@@ -96,6 +96,10 @@ class MusterStep(bootsteps.StartStopStep):
         else:
             self._transport.wait_for_jobs = self._wait_for_jobs
         self._start_reading()
+
+        if consumer.app.conf.worker_enable_remote_control:  # Celery sends worker_ready next
+            queue = control_queue(consumer.app.conf.control_exchange)
+            await_reachable(queue, own_control_kind(queue, consumer.hostname, self._link))
 
     def _install_hooks(self, consumer: Any) -> None:
         self._has_hooks = True

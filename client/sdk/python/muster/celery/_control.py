@@ -1,15 +1,15 @@
 """Celery's inspect and control: a command is one job for each worker, whose result is the reply."""
-import heapq
 import json
 import logging
 import time
 from collections import deque
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from copy import copy
 from typing import Any
 
 from celery.exceptions import ImproperlyConfigured
+from celery.worker import state
 from kombu import serialization
 from kombu.utils.json import dumps
 
@@ -142,6 +142,15 @@ def _recipient_kinds(queue: str, hostnames: list[str] | None) -> Iterator[str]:
             yield from (kind for kind in worker["kinds"] if kind.startswith(prefixes))
 
 
+def await_reachable(queue: str, kind: str) -> None:
+    """Waits briefly until commands reach a new worker, which must start even if muster is down."""
+    deadline = time.monotonic() + _WORKERS_TIMEOUT
+    with suppress(MusterError):
+        while time.monotonic() < deadline:  # the channel does not tell when the worker has joined
+            if kind in _recipient_kinds(queue, None):
+                return
+
+
 def _check_can_change_queues(method: str, kinds: set[str]) -> None:
     for kind in kinds:
         if not kind.endswith(CHANGES_QUEUES):
@@ -243,13 +252,15 @@ def _label(command: dict[str, Any], reply: object, queues: set[str]) -> str:
     return " ".join([_LABEL, *sorted(queues)]) + "\n"
 
 
-def _newest_revoked(revoked: dict[str, Any]) -> dict[str, Any]:
-    """`revoked` maps each task ID to an entry that begins with the time of the revocation."""
-    def revoked_at(task_id: str) -> float:
-        return float(revoked[task_id][0])
+def _newest_revoked(revoked: object) -> object:
+    """Keeps Celery's form: a list since 5.7, and before that a dictionary with each ID's time.
 
-    newest = heapq.nlargest(_REVOKED_MAX, revoked, key=revoked_at)
-    return {task_id: revoked[task_id] for task_id in newest}
+    Without those times, an older Celery would renew every ID at each deploy.
+    """
+    newest = list(state.revoked)[-_REVOKED_MAX:]
+    if isinstance(revoked, dict):
+        return {task_id: revoked[task_id] for task_id in newest if task_id in revoked}
+    return newest
 
 
 def run_command(node: Any, message: Any, queues: set[str]) -> Line:

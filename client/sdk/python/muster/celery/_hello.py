@@ -22,7 +22,7 @@ def _silence_limit(options: dict[str, Any]) -> Line:
     return {"max_silence_floor": milliseconds(_MAX_SILENCE)}
 
 
-def _own_control_kind(queue: str, hostname: str, link: Link) -> str:
+def own_control_kind(queue: str, hostname: str, link: Link) -> str:
     # A process ID tells apart workers with the same name. All processes of one muster-worker must
     # send the same hello, so they use their parent's.
     process = os.getpid() if link.has_child else os.getppid()
@@ -57,7 +57,7 @@ def build_hello(consumer: Any, link: Link, queues: tuple[str, ...]) -> Line:
 
     queue = control_queue(conf.control_exchange)
     if conf.worker_enable_remote_control:
-        kinds.append(_own_control_kind(queue, consumer.hostname, link))
+        kinds.append(own_control_kind(queue, consumer.hostname, link))
         hello["queue_slots"] = {queue: 1}
     elif not kinds:
         kinds.append(queue)  # a hello needs a kind, and no job has this one
