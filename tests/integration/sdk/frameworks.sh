@@ -4,7 +4,7 @@
 #   build/frameworks/python/   Django 6, Sentry and more, with their Python, from conda-forge
 #   build/frameworks/django5/  Django 5.2, likewise
 #   build/frameworks/drivers/  Django 5.2, SQLAlchemy and PostgreSQL's drivers, likewise
-#   build/frameworks/celery/   the newest Celery, likewise
+#   build/frameworks/celery/   Celery 5.6.3, likewise
 #   build/frameworks/runtimes/ current versions of Ruby, Node.js and Python, likewise
 #   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
 #   build/frameworks/cron/     sidekiq-cron for Sidekiq 6: Debian 12's packages, unpacked
@@ -34,8 +34,9 @@ get_drivers() {
     from_conda_forge "$1" django=5.2 sqlalchemy=2 greenlet asyncpg psycopg psycopg2
 }
 
+# docs/libraries.md and docs/moving/celery.md name this version.
 get_celery() {
-    from_conda_forge "$1" celery redis-py gevent eventlet sentry-sdk sqlalchemy pytest
+    from_conda_forge "$1" celery=5.6.3 redis-py gevent eventlet sentry-sdk sqlalchemy pytest
 }
 
 # tests/integration/lib/runtimes.py checks these versions.
@@ -79,6 +80,6 @@ provide cron "sidekiq-cron"
 provide python "Django 6"
 provide django5 "Django 5.2"
 provide drivers "SQLAlchemy"
-provide celery "the newest Celery"
+provide celery "Celery 5.6.3"
 [ "$*" = --without-runtimes ] || provide runtimes "current Ruby, Node.js and Python"
 [ $failures -eq 0 ]
