@@ -7,6 +7,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
 from typing import Any
 
@@ -17,6 +18,7 @@ from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
 from lib.released import FIFTH, FOURTH, SIXTH, SOURCE, THIRD
 from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
+from lib.released import unpack_commit_or_skip
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
@@ -257,6 +259,27 @@ print([(pickle.dumps(value), repr(value)) for value in values])"""
 
 class PicklesOfSixth(Pickles):
     commit = SIXTH
+
+
+class PublicNames(unittest.TestCase):
+    # 0.2.0 put new fields before this 19th parameter, and no order suits both releases.
+    KNOWN = {THIRD: ["muster.testing:FakeJob.__init__: options has moved"]}
+    maxDiff = None
+
+    def test_the_pickles_and_parameters_of_each_release_still_work(self) -> None:
+        script = (SOURCE / "tests/integration/sdk/python/public_names.py").read_text()
+        python = DJANGO_PYTHON if DJANGO_PYTHON.exists() else sys.executable
+
+        def run(tree: pathlib.Path, mode: str, given: bytes = b"") -> bytes:
+            return subprocess.check_output([python, "-B", "-c", script, mode], input=given,
+                                           cwd=tree / "client/sdk/python")
+
+        for commit in THIRD, FOURTH, FIFTH, SIXTH:
+            # This needs no build, so every run can afford all releases.
+            with self.subTest(commit), tempfile.TemporaryDirectory() as release:
+                unpack_commit_or_skip(commit, release)
+                problems = run(SOURCE, "check", run(pathlib.Path(release), "describe"))
+                self.assertEqual(problems.decode().splitlines(), self.KNOWN.get(commit, []))
 
 
 if __name__ == "__main__":

@@ -53,6 +53,6 @@ if not typing.TYPE_CHECKING:  # a type checker would accept any misspelled name
         return Transport
 
 _config.config.integration = _django_integration.integration
-_pickle_names.install_aliases()
+_pickle_names.install_aliases(globals())
 report_sources_to_dev()  # as early as possible, since loading the application may fail
 get_spool()  # delivers what earlier processes have left
