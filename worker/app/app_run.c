@@ -420,6 +420,8 @@ static void apply_log_progress_checkpoint(struct app_run *r, const struct serve_
         report_mark_alive(r->job);
     }
     report_lines_apply_progress_checkpoint(&r->reports, answer);
+    if (answer->flush)
+        report_flush_checkpoint(r->job);
 }
 
 /* An interrupted job may still be running after its answer, so the end of its process decides the

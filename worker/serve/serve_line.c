@@ -383,6 +383,8 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         return read_flag(r, &a->handled);
     if (c->channel && slice_is(key.bytes, "requeue"))
         return read_flag(r, &a->requeue);
+    if (c->channel && slice_is(key.bytes, "flush"))
+        return read_flag(r, &a->flush);
     if (slice_is(key.bytes, "progress"))
         return wire_skip(r, &a->progress);
     if (slice_is(key.bytes, "checkpoint"))

@@ -46,6 +46,7 @@ struct serve_answer {
     char code[SERVE_CODE_BYTES], message[SERVE_MESSAGE_BYTES]; /* ERROR and PARK, as lines */
     struct slice progress, checkpoint; /* each one msgpack value, or empty */
     struct slice log;                  /* on a channel: text for the job's log */
+    bool flush;                        /* on a channel: the job is waiting for this checkpoint */
     bool handled;                   /* on a channel: the application has dealt with the failure */
     bool requeue;                   /* on a channel, with HOLD or SNOOZE: back to its queue */
     struct process_request request; /* on a channel */

@@ -69,6 +69,14 @@ int report_store_checkpoint(struct job *job, struct slice value)
     return 0;
 }
 
+void report_flush_checkpoint(struct job *job)
+{
+    struct report *r = job->report;
+
+    if (r)
+        atomic_store(&r->flush_number, atomic_load(&r->checkpoint_number));
+}
+
 void report_mark_alive(struct job *job)
 {
     if (job->stall_ms)

@@ -26,6 +26,7 @@ struct report {
     uint8_t *checkpoint;
     uint32_t checkpoint_len;
     _Atomic uint32_t checkpoint_number; /* 1, 2, 3 ... within the run; 0: no checkpoint yet */
+    _Atomic uint32_t flush_number;      /* checkpoints up to this one do not wait for a beat */
     /* The remaining fields belong to report_sender.c, in the I/O thread. */
     struct list link;            /* in the sender's list as long as the report is being sent */
     bool due;                    /* the progress has to be sent now */
@@ -40,6 +41,8 @@ int report_store_progress(struct job *job, const struct progress *progress);
 /* Like report_store_progress(), for the checkpoint. `value` is one msgpack value of up to
  * CHECKPOINT_MAX_BYTES. */
 int report_store_checkpoint(struct job *job, struct slice value);
+/* Lets the job's latest checkpoint, if it has one, be sent without waiting for a beat. */
+void report_flush_checkpoint(struct job *job);
 /* Restarts the job's stall timeout after a sign of life, such as a log line. */
 void report_mark_alive(struct job *job);
 

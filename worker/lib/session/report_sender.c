@@ -127,13 +127,15 @@ static bool message_has_room(const struct report_sender *sender, const struct la
     return !count || (count < layout->max_jobs && bytes <= BATCH_BYTES_TARGET);
 }
 
-/* Whether the job has no checkpoint to send now. A new checkpoint waits for a beat, and until the
- * previous one is acknowledged, so that a slow broker is not flooded. At the end of a run it does
- * not wait, since it has to arrive before the result. */
+/* Whether the job has no checkpoint to send now. A new checkpoint waits for a beat unless it is
+ * flushed, and until the previous one is acknowledged, so that a slow broker is not flooded. At the
+ * end of a run it does not wait, since it has to arrive before the result. */
 static bool has_no_checkpoint_due(const struct report *r, uint64_t now)
 {
+    bool awaits_beat = now < r->next_checkpoint_ms && r->flush_number <= r->checkpoint_sent;
+
     return r->checkpoint_number == r->checkpoint_sent ||
-           (r->job && (now < r->next_checkpoint_ms || r->checkpoint_sent > r->checkpoint_acked));
+           (r->job && (awaits_beat || r->checkpoint_sent > r->checkpoint_acked));
 }
 
 static void append_checkpoint_to_message(struct report_sender *sender, struct report *r,

@@ -165,6 +165,28 @@ static void a_checkpoint_after_a_pause_does_not_wait(void **state)
     rig_expect(&rig, "CHECKPOINT 1:1:3=12\nHEARTBEAT\n");
 }
 
+static void a_flush_skips_only_its_own_beat(void **state)
+{
+    (void)state;
+    start_with_running_jobs();
+    report_flush_checkpoint(get_job_or_fail(1)); /* it has no checkpoint yet */
+    set_checkpoint(1, 10);
+    rig_tick(&rig);
+    rig_forget_trace(&rig);
+    set_checkpoint(1, 11);
+    report_flush_checkpoint(get_job_or_fail(1));
+    set_checkpoint(1, 12);
+    rig_wait(&rig, 100);
+    rig_expect(&rig, ""); /* the first one is not acknowledged yet */
+    acknowledge_checkpoint(1, 1, 1);
+    rig_wait(&rig, 100);
+    rig_expect(&rig, "CHECKPOINT 1:1:3=12\n");
+    acknowledge_checkpoint(1, 1, 3);
+    set_checkpoint(1, 13);
+    rig_wait(&rig, 500);
+    rig_expect(&rig, "");
+}
+
 static void the_newest_checkpoint_is_sent_before_the_result(void **state)
 {
     (void)state;
@@ -328,6 +350,7 @@ int main(void)
         TEST(progress_does_not_replace_heartbeats),
         TEST(a_newer_checkpoint_waits_for_the_acknowledgement),
         TEST(a_checkpoint_after_a_pause_does_not_wait),
+        TEST(a_flush_skips_only_its_own_beat),
         TEST(the_newest_checkpoint_is_sent_before_the_result),
         TEST(the_last_progress_comes_before_the_result),
         TEST(what_is_not_acknowledged_comes_again_before_the_results),
