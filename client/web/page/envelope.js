@@ -66,7 +66,8 @@ function openCelery({ celery, canvas, retry_of: _, ...body }) {
 }
 
 /** Returns the parsed meta of a job or schedule of BullMQ, or else null.
- * @param {{meta?: string | null}} job @returns {{bullmq: string, opts?: any} | null} */
+ * @param {{meta?: string | null}} job
+ * @returns {{bullmq: string, opts?: any, moved?: any} | null} */
 export function bullMqMeta({ meta }) {
   try {
     return meta?.startsWith('{"bullmq":"') ? parseJson(meta) : null;
@@ -111,8 +112,13 @@ export function shownResult(job) {
 /** @param {Job} job @returns {unknown} */
 export const shownArgs = (job) => openEnvelope(job)?.args ?? job.args;
 
-/** A Celery task's checkpoint is the envelope of its retry. @param {Job} job */
-export const shownCheckpoint = (job) => shownArgs({ ...job, args: job.checkpoint });
+/** A Celery task's checkpoint is the envelope of its retry. A BullMQ job's errors are left out.
+ * @param {Job} job */
+export function shownCheckpoint(job) {
+  if (!bullMqMeta(job)) return shownArgs({ ...job, args: job.checkpoint });
+  const { data, dataPatch, progress } = Object(job.checkpoint);
+  return data ?? dataPatch?.set ?? progress ?? null;
+}
 
 /** Returns what to submit so that a copy of `job` gets `args`, or throws an error for the user.
  * @param {Job} job @param {unknown} args */
@@ -123,5 +129,5 @@ export function metaForCopy(job) {
   const meta = bullMqMeta(job);
   if (!meta) return job.meta;
   const opts = without(meta.opts ?? {}, /^jobId$/);
-  return JSON.stringify({ ...meta, opts, at: Math.round(brokerNow()) });
+  return JSON.stringify({ ...without(meta, /^moved$/), opts, at: Math.round(brokerNow()) });
 }

@@ -326,7 +326,7 @@ function identityFacts(job) {
   return [
     ["ID", html`<code>${job.id}</code>`],
     ["Name", toOneLine(bullMq?.bullmq)],
-    ["jobId", toOneLine(bullMq?.opts?.jobId)],
+    ["jobId", toOneLine(bullMq?.moved?.id ?? bullMq?.opts?.jobId)],
     ["Kind", html`<a href=${viewUrl("jobs", { q: `kind:${job.kind}` })}>${job.kind}</a>`],
     ["Queue", html`<a href=${queueUrl}>${job.queue}</a>, priority ${job.priority}`],
     ["Group", job.group_key && group],

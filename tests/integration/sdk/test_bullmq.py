@@ -92,6 +92,32 @@ class Backend(BullmqCase):
         self.assertEqual(self.evaluate("return (await queue.getCompleted())[0].data"),
                          {"size": 300_000, "returnvalue": "updated"})
 
+    def test_updated_data_does_not_wait_for_the_workers_beat(self):
+        times = self.evaluate("""await queue.add("x");
+            const times = [];
+            const worker = new Worker("shop", async (job) => {
+              for (let step = 0; step < 12; step++) {
+                await job.updateData({ step });
+                times.push(Date.now());
+              }
+            }, { connection });
+            await until(() => times.length === 12);
+            await worker.close();
+            return times""")
+        three_steps = min(later - earlier for earlier, later in zip(times, times[3:]))
+        self.assertLess(three_steps, 1700)  # two beats
+
+    def test_a_large_job_stores_only_its_changes_and_may_outlive_its_args(self):
+        self.start_worker()
+        self.evaluate("""for (const length of [9, 50000]) await queue.add(
+            "large", { size: 1, html: "x".repeat(length) }, { removeOnComplete: true })""")
+        small, large = (self.show(job) for job, in self.await_notes("completed", 2))
+        self.assertEqual(small["result"]["$bullmq"].keys(), {"data", "updates"})
+        self.assertEqual(large["result"]["$bullmq"].keys(), {"dataPatch", "updates"})
+        self.assertIsNone(large["args"])
+        self.assertEqual(self.evaluate(f'return queue.backend.isFinished("{large["id"]}", true)'),
+                         [1, '"x"'])
+
     def test_hide_covers_data_that_is_stored_as_text(self):
         self.web.kill()
         self.start_web("--hide=password")

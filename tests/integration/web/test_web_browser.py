@@ -112,7 +112,8 @@ class Browser(WebCase):
 
     def test_bullmq_job(self):
         def submit(kind, args, name, **opts):
-            meta = json.dumps({"bullmq": name, "opts": opts, "at": 1, "v": 2}, separators=",:")
+            fields = {"bullmq": name, "opts": opts, "at": 1, "v": 2, "moved": {"saved": {}}}
+            meta = json.dumps(fields, separators=",:")
             return self.submit(kind, json.dumps(args), "--max-attempts=1000000", f"--meta={meta}")
         # The handler returns its args, so these stand for a result with saved state.
         jobs = [submit("mail", {"$bullmq": {"attemptsMade": 2}, "returnvalue": "sent"},

@@ -129,6 +129,65 @@ const same = {
     return [seen, summary(job), job.progress, job.attemptsMade, await queue.getJobLogs(id)];
   },
 
+  async "IDs around and above 256 bytes"({ queue, work, listen }) {
+    const stem = "x".repeat(256);
+    const ids = [stem, `${stem}a`, `${stem}b`, "é".repeat(129), "y".repeat(900)];
+    const seen = [];
+    for (const id of ids) {
+      for (const name of ["removed", "ignored"]) await queue.add(name, {}, { jobId: id });
+      seen.push((await queue.getJob(id)).name, await queue.remove(id), await queue.getJobState(id));
+      const holder = await queue.add("holder", {}, { deduplication: { id } });
+      const again = await queue.add("ignored", {}, { deduplication: { id } });
+      seen.push(again.id === holder.id, (await queue.getDeduplicationJobId(id)) === holder.id);
+    }
+    const jobs = await queue.addBulk(ids.map((jobId) => ({ name: "x", opts: { jobId } })));
+    seen.push(await queue.getWaitingCount());
+    const events = await listen();
+    work(async (job) => job.id);
+    return [seen, await Promise.all(jobs.map((job) => job.waitUntilFinished(events)))];
+  },
+
+  async "small updates of a large job"({ queue, work }) {
+    const html = "x".repeat(50_000);
+    const rows = Object.fromEntries(range(6000).map((n) => [`row${n}`, n]));
+    const updates = [
+      { html, ...rows, step: 1, isMailed: true, old: 1 },
+      { html, ...rows, step: null, old: undefined, odd: ["\0", new Date(0)] },
+      { step: 3 },
+      { html, ...rows, step: 0, old: 1 },
+      { html, ...rows, constructor: 5 },
+    ];
+    const seen = [];
+    const look = ({ data }) => {
+      const small = Object.entries(data).filter(([name]) => !/^(html|row)/.test(name));
+      seen.push([data.html?.length, data.row5999, Object.fromEntries(small)]);
+    };
+    const worker = work(async (job) => {
+      look(job);
+      if (job.attemptsMade === updates.length) return;
+      await job.updateData(updates[job.attemptsMade]);
+      await job.updateProgress(50);
+      throw new Error("again");
+    });
+    const completed = once(worker, "completed");
+    const { id } = await queue.add("x", updates[3], { attempts: 9 });
+    await completed;
+    look(await queue.getJob(id));
+    return seen;
+  },
+
+  async "progress beside data that barely fits"({ queue, work }) {
+    const worker = work(async (job) => {
+      await job.updateData({ ...job.data, step: 1 });
+      await job.updateProgress({ note: "y".repeat(2000) });
+    });
+    const ended = Promise.race([once(worker, "completed"), once(worker, "failed")]);
+    const { id } = await queue.add("x", { html: "x".repeat(40_000) });
+    await ended;
+    const { data, progress, failedReason } = await queue.getJob(id);
+    return [data.html.length, data.step, progress.note?.length, failedReason];
+  },
+
   async "a jobId in each state, and after remove()"({ queue, work }) {
     const seen = [];
     const addAndLook = async (data, options) => {

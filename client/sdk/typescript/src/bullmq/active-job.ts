@@ -6,9 +6,11 @@ import { formatNotStoredNote } from "../result.js";
 import { missingLock } from "./errors.js";
 import { lineToJson, metaOf, packResult, packSaved, type Saved, savedOf } from "./format.js";
 import {
+  type Row,
   STACK_HEADING,
   STALLED,
   SUMMARY_HEADING,
+  toDataPatch,
   toDuration,
   withoutFinalFailure,
 } from "./format.js";
@@ -24,6 +26,8 @@ export interface Failure {
 
 // A checkpoint has 64 KiB. The rest is for failures, at up to 4 bytes for each character.
 const UPDATES_MAX_BYTES = 40 * 1024;
+/** A preview of this size leaves out large args, but never a checkpoint. */
+const CHECKPOINT_PREVIEW = { preview: String(64 * 1024) };
 const REASON_MAX = 2000;
 const TRACES_MAX = 4000;
 const TRACES_COUNT_MAX = 20;
@@ -60,6 +64,15 @@ function estimateStoredBytes(json: string): number {
   return Buffer.byteLength(json) + 5 * floats;
 }
 
+function fitsInCheckpoint({ data, dataPatch, progress }: Saved): boolean {
+  return estimateStoredBytes(packSaved({ data, dataPatch, progress })) <= UPDATES_MAX_BYTES;
+}
+
+/** An older muster web refuses a preview. */
+async function readCheckpointed(id: string): Promise<Row | undefined> {
+  return (await readJob(id, CHECKPOINT_PREVIEW)) ?? readJob(id);
+}
+
 function toPercent(progress: JobProgress): number {
   if (typeof progress !== "number" || Number.isNaN(progress)) return 0;
   return Math.max(0, Math.min(progress, 100));
@@ -74,6 +87,7 @@ export class ActiveJob {
   postponedTo: number | "front" | undefined;
   /** The summary of the error that was passed to `moveToFailed()`. */
   summary = "";
+  readonly #runsOnRedis: number;
   #saved: Saved;
   #logRows = 0;
 
@@ -83,15 +97,17 @@ export class ActiveJob {
     /** BullMQ's token for the job. */
     readonly lock: string,
   ) {
-    this.#saved = withoutFinalFailure(savedOf(delivery.line));
-    this.json = lineToJson(delivery.line, metaOf(delivery.line), this.#saved);
+    const meta = metaOf(delivery.line);
+    this.#runsOnRedis = meta.moved?.saved?.runs ?? 0;
+    this.#saved = withoutFinalFailure(savedOf(delivery.line, meta));
+    this.json = lineToJson(delivery.line, meta, this.#saved);
   }
 
   /** Whether so many runs have ended without an answer that `checkStalls()` must ask the broker. */
   mayHaveStalled(maxStalledCount: number): boolean {
     if (this.json.repeatJobKey && maxStalledCount > 0) return false; // BullMQ exempts these
 
-    const runs = Number(this.delivery.token.split(".")[1]);
+    const runs = this.#runsOnRedis + Number(this.delivery.token.split(".")[1]);
     const unansweredRuns = runs - this.json.attemptsStarted;
     return unansweredRuns > maxStalledCount;
   }
@@ -122,18 +138,21 @@ export class ActiveJob {
     return Number(!this.delivery.isLost);
   }
 
+  /** Keeps the whole data if it fits, or else only the fields that differ from the args. */
   #update(change: Saved, call: string): void {
-    const { data, progress } = { ...this.#saved, ...change };
-    const bytes = estimateStoredBytes(packSaved({ data, progress }));
-    if (bytes > UPDATES_MAX_BYTES)
+    const saved = { ...this.#saved, ...change };
+    if (saved.data !== undefined && !fitsInCheckpoint(saved)) {
+      saved.dataPatch = toDataPatch(this.delivery.line, saved.data);
+      if (saved.dataPatch) delete saved.data;
+    }
+    if (!fitsInCheckpoint(saved))
       throw invalidError(
         `${call}() failed: the job's updated data and progress exceed the 40 KiB limit; ` +
-          "store large values elsewhere",
+          "put what changes in small top-level fields, or store large values elsewhere",
       );
 
     // The values are copied, since the processor may change them later.
-    Object.assign(this.#saved, JSON.parse(JSON.stringify(change)));
-    this.#report("checkpoint", packSaved(this.#saved));
+    this.#saved = JSON.parse(JSON.stringify(saved));
   }
 
   #report(type: "checkpoint" | "progress" | "log", json: string): void {
@@ -143,12 +162,14 @@ export class ActiveJob {
   /** Resolves when the data is stored. The channel does not tell that, so the broker is asked. */
   async updateData(data: unknown, offline: OfflineQueue): Promise<void> {
     const updates = (this.#saved.updates ?? 0) + 1;
-    this.#update({ data: data === undefined ? {} : data, updates }, "updateData");
+    const change = { data: data === undefined ? {} : data, dataPatch: undefined, updates };
+    this.#update(change, "updateData");
+    this.#report("checkpoint", `${packSaved(this.#saved)},"flush":true`);
 
     let pauseMs = POLL_MIN_MS;
     while (!this.delivery.onSettled) {
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
-      const row = await offline.retry(() => readJob(this.delivery.line.id));
+      const row = await offline.retry(() => readCheckpointed(this.delivery.line.id));
       if (!row) throw missingLock(this.json.id, "updateData");
 
       const storedUpdates = savedOf(row).updates ?? 0;
@@ -162,6 +183,7 @@ export class ActiveJob {
 
   updateProgress(progress: JobProgress): void {
     this.#update({ progress }, "updateProgress");
+    this.#report("checkpoint", packSaved(this.#saved));
 
     const percent = toPercent(progress);
     const json = JSON.stringify(progress) ?? "0";

@@ -6,7 +6,7 @@ import { ANY_CHANGE, jobAdd, queueChange } from "./call-order.js";
 import { type AddPlan, planKeepLast } from "./deduplication.js";
 import { checkSupported, warnOnce } from "./errors.js";
 import { finishedOn, idOf, type Keep, LINGER_MS, type Meta, metaOf, pack } from "./format.js";
-import { type Row, toDuration, toKeep } from "./format.js";
+import { ownIdOf, type Row, toDuration, toKeep, toKey } from "./format.js";
 import { CALL_BYTES, type PendingCall } from "./offline-queue.js";
 import { type NewJob, send } from "./ordered-adds.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
@@ -76,25 +76,41 @@ export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
   };
 }
 
-function toNewJob(queue: string, { name, data = "{}", opts, timestamp }: JobJson): NewJob {
-  const options = sharedOptions(queue, { bullmq: `${name}`, opts, at: timestamp });
+function toNewJob(queue: string, json: JobJson, moreMeta?: Partial<Meta>): NewJob {
+  const { name, data = "{}", opts, timestamp } = json;
+  const meta = { bullmq: `${name}`, opts, at: timestamp, ...moreMeta };
+  const options = sharedOptions(queue, meta);
+  const ownId = ownIdOf(meta);
 
   let delayMs = Number(opts.delay) || 0;
   if (delayMs > 0 && opts.timestamp) {
     options.at = new Date(timestamp + delayMs).toISOString();
     delayMs = 0;
   }
-  if (opts.jobId) {
+  if (ownId) {
     const isRemovedAtOnce = toKeep(opts.removeOnComplete).count === 0;
-    options.idempotencyKey = opts.jobId;
+    options.idempotencyKey = toKey(ownId);
     options.idempotencyUntil = isRemovedAtOnce ? "ended" : "deleted";
   }
   if (opts.deduplication) {
-    options.uniqueKey = String(opts.deduplication.id);
+    options.uniqueKey = toKey(opts.deduplication.id);
     options.uniqueUntil = "ended";
   }
 
   return { kind: queue, args: pack(data), options, delayMs };
+}
+
+/** The ID stays out of the options, which applications reuse for new jobs. */
+function toMovedJob(queue: string, json: JobJson, dueAt: number | undefined): NewJob {
+  const { id, attemptsMade: failures, attemptsStarted: runs, repeatJobKey: scheduler } = json;
+  let moved: Meta["moved"];
+  if (id !== json.opts.jobId) moved = { id };
+  if (failures || runs) moved = { ...moved, saved: { failures, runs, delay: json.delay || 0 } };
+
+  const job = toNewJob(queue, json, { scheduler, moved });
+  if (dueAt) job.options.at = new Date(dueAt).toISOString();
+  else delete job.options.at;
+  return { ...job, delayMs: 0 };
 }
 
 const bytesOf = ({ data }: JobJson) => CALL_BYTES + (data?.length ?? 0);
@@ -192,7 +208,18 @@ export function addingMethods(
     return offline.run((call) => callOrder.track(change(call), [ANY_CHANGE]), bytes);
   }
 
-  return {
+  /** If the job's ID or deduplication ID was taken, returns the ID of the job that has it now. */
+  async function addMovedJob(json: JobJson, dueAt?: number): Promise<string | undefined> {
+    const job = toMovedJob(queue.name, json, dueAt);
+    const keyed = { ...json, opts: { ...json.opts, jobId: json.id } };
+    return runChange(async (call) => {
+      // submit() finds the holder of a key, but does not tell whether there was one.
+      const { duplicate } = await send(job, call);
+      return duplicate ? submit(keyed, { job }, call) : undefined;
+    }, bytesOf(json));
+  }
+
+  const methods = {
     addJob: async (json) => runChange(prepare(json), bytesOf(json)),
 
     async addJobs(entries, onJobAdded) {
@@ -210,4 +237,6 @@ export function addingMethods(
       });
     },
   } satisfies Partial<IQueueBackend>;
+
+  return { ...methods, addMovedJob };
 }

@@ -57,7 +57,7 @@ function openQueue(name: string, opts: Options, owner: Owner, onOutage: (error: 
   return new RemoteQueue(name, offline, callOrder);
 }
 
-export function createBackend(name: string, opts: Options, owner: Owner): IQueueBackend {
+export function createBackend(name: string, opts: Options, owner: Owner) {
   const { prefix = "bull", settings } = opts;
   const emitter = new EventEmitter().on("error", () => {}); // BullMQ forwards these to the owner
   const onError = (error: Error) => void emitter.emit("error", error);
@@ -97,7 +97,7 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
       const { feature, advice } = REFUSED_CALLS.addFlow;
       return refuse(feature, advice);
     },
-    forQueue: (other, otherPrefix = prefix) =>
+    forQueue: (other, otherPrefix = prefix): IQueueBackend =>
       createBackend(other, { ...opts, prefix: otherPrefix }, {}),
     async waitUntilReady() {
       await events?.stream.opened;
@@ -112,6 +112,7 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
     closing: undefined as Promise<void> | undefined,
     remoteQueue: queue,
     eventReader: events,
+    schedulers,
     ...ownMethods,
     ...refusedMethods,
     ...schedulers.methods,

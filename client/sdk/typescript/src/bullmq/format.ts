@@ -18,8 +18,13 @@ export interface Meta {
   bullmq: string;
   opts: JobsOptions;
   at?: number;
-  scheduler?: string;
+  scheduler?: string | undefined;
+  /** What the job has brought along from Redis: an ID that is not its `jobId`, and its runs. */
+  moved?: { id?: string; saved?: Saved } | undefined;
 }
+
+/** Marks the options of a moved job. Its ID is not muster's, even if it has no `jobId`. */
+export const IS_MOVED = Symbol("moved from Redis");
 
 /** How long a job lingers after its own `removeOnComplete: true`. The broker can leave out the jobs
  * that have exactly this `retainFor`, so it must differ from every `age` in whole seconds. */
@@ -27,9 +32,17 @@ export const LINGER_MS = 60_001;
 /** A word that the broker's search finds only in jobs that linger after their Worker's option. */
 export const REMOVED_MARK = "$removedByWorker";
 
+/** How a job's data differs from its args, by top-level fields. */
+interface DataPatch {
+  set: Record<string, unknown>;
+  unset: string[];
+}
+
 /** What has changed since the job was added. A completed job has it in its result. */
 export interface Saved {
   data?: unknown;
+  /** Stands in for `data` that is too large. If an older Worker has set `data` too, that wins. */
+  dataPatch?: DataPatch | undefined;
   progress?: JobProgress;
   /** How many runs have failed, and how many have ended in any way. */
   failures?: number;
@@ -83,6 +96,7 @@ export const SUMMARY_HEADING = "--- summary ---\n";
 /** Applications compare `failedReason` with this text of BullMQ. */
 export const STALLED = "job stalled more than allowable limit";
 
+const KEY_MAX_BYTES = 256;
 const DURATION_MAX_MS = 3650 * 86_400_000;
 
 export function toDuration(ms: number): string {
@@ -95,8 +109,14 @@ export function toMillis(time: string | null | undefined): number | undefined {
   return time ? Date.parse(time) : undefined;
 }
 
-export function shortHash(text: string): string {
-  return createHash("sha256").update(text).digest("hex").slice(0, 12);
+const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
+
+export const shortHash = (text: string): string => sha256(text).slice(0, 12);
+
+/** Returns muster's key for a `jobId` or a deduplication ID, which the meta holds in full. */
+export function toKey(id: string | number): string {
+  const text = String(id);
+  return Buffer.byteLength(text) > KEY_MAX_BYTES ? `sha256:${sha256(text)}` : text;
 }
 
 /** Takes a range as Redis does: `end` is inclusive, and -1 is the last item. */
@@ -190,18 +210,24 @@ function unpackArgs(args: unknown): Partial<JobJson> {
   return { ...JSON.parse(unpack(replaced)), data: unpack(data) };
 }
 
+export function isFromBullMq({ meta }: Pick<Line, "meta">): boolean {
+  return Boolean(meta?.startsWith('{"bullmq":'));
+}
+
 /** A job that another library has submitted to the queue is named after its kind. */
 export function metaOf({ meta, kind }: Pick<Line, "meta" | "kind">): Meta {
   try {
-    if (meta?.startsWith('{"bullmq":')) {
-      const parsed = JSON.parse(meta);
+    if (isFromBullMq({ meta })) {
+      const parsed = JSON.parse(`${meta}`);
       if (parsed.opts) return parsed;
     }
   } catch {} // not JSON
   return { bullmq: kind, opts: {} };
 }
 
-export const idOf = (job: Line): string => metaOf(job).opts.jobId || job.id;
+export const ownIdOf = ({ moved, opts }: Meta): string | undefined => moved?.id ?? opts.jobId;
+
+export const idOf = (job: Line): string => ownIdOf(metaOf(job)) || job.id;
 
 /** A result that was cut at `max-payload` is text, which still begins with the saved state. */
 function savedInResult({ id, result }: Row): unknown {
@@ -211,8 +237,8 @@ function savedInResult({ id, result }: Row): unknown {
   return JSON.parse(savedJson ?? "null");
 }
 
-export function savedOf(job: Line | Row): Saved {
-  const packed = job.checkpoint ?? savedInResult(job as Row) ?? {};
+export function savedOf(job: Line | Row, meta = metaOf(job)): Saved {
+  const packed = job.checkpoint ?? savedInResult(job as Row) ?? meta.moved?.saved ?? {};
   const fields = Object.entries(packed).map(([name, value]) => [name, JSON.parse(unpack(value))]);
   return Object.fromEntries(fields);
 }
@@ -303,18 +329,46 @@ export function finishedOn(row: Row): number | undefined {
   return undefined;
 }
 
+/** Returns undefined unless the JSON is an object. */
+function parseFields(json = "{}"): Record<string, unknown> | undefined {
+  return json.startsWith("{") ? JSON.parse(json) : undefined;
+}
+
+/** Returns undefined unless both the job's args and its new data are objects. */
+export function toDataPatch({ args }: Line, data: unknown): DataPatch | undefined {
+  const before = parseFields(unpackArgs(args).data);
+  const after = parseFields(JSON.stringify(data));
+  if (!before || !after) return undefined;
+
+  const changed = Object.entries(after).filter(
+    ([name, value]) => JSON.stringify(value) !== JSON.stringify(before[name]),
+  );
+  const unset = Object.keys(before).filter((name) => !Object.hasOwn(after, name));
+  return { set: Object.fromEntries(changed), unset };
+}
+
+/** Takes and returns JSON. A finished job may have lost the args to which its patch applies. */
+function updatedData(added: string | undefined, { data, dataPatch }: Saved): string | undefined {
+  if (data !== undefined) return JSON.stringify(data);
+
+  const fields = dataPatch && parseFields(added);
+  if (!fields) return added;
+  for (const name of dataPatch.unset) delete fields[name];
+  return JSON.stringify({ ...fields, ...dataPatch.set });
+}
+
 /** The job as it starts. */
 export function lineToJson(line: Line, meta: Meta, saved: Saved): JobJson {
   const { bullmq: name, opts, at, scheduler } = meta;
   const now = Date.now();
-  const updated = "data" in saved ? { data: JSON.stringify(saved.data) } : undefined;
+  const added = unpackArgs(line.args);
 
   return {
-    id: opts.jobId || line.id,
+    id: ownIdOf(meta) || line.id,
     name,
-    opts,
-    ...unpackArgs(line.args),
-    ...updated,
+    opts: meta.moved ? { ...opts, [IS_MOVED]: true } : opts,
+    ...added,
+    data: updatedData(added.data, saved),
     timestamp: at ?? toMillis(line.nominal_time) ?? now,
     priority: opts.priority ?? 0,
     delay: 0,
@@ -330,7 +384,7 @@ export function lineToJson(line: Line, meta: Meta, saved: Saved): JobJson {
 
 export function rowToJson(row: Row): JobJson {
   const meta = metaOf(row);
-  const saved = savedOf(row);
+  const saved = savedOf(row, meta);
   const json = lineToJson(row, meta, saved);
 
   const state = stateOf(row);

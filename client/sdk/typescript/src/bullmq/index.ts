@@ -7,7 +7,7 @@ import { invalidError } from "../errors.js";
 import { baseUrls } from "../transport/http.js";
 import { createBackend, type Owner } from "./backend.js";
 import type { EventReader } from "./events.js";
-import type { Row } from "./format.js";
+import { IS_MOVED, type Row } from "./format.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { noteFailure } from "./running.js";
 
@@ -68,7 +68,7 @@ function waitByMusterId(): void {
   const { waitUntilFinished } = Job.prototype;
   Job.prototype.waitUntilFinished = async function (...args) {
     const queue: RemoteQueue | undefined = Object(this).backend?.remoteQueue;
-    const { jobId } = this.opts;
+    const jobId = IS_MOVED in this.opts ? this.id : this.opts.jobId;
     const [queueEvents, ttl] = args;
     const limitMs = ttl || Infinity;
 

@@ -15,6 +15,7 @@ import {
   SUMMARY_HEADING,
   sliceRange,
   stateOf,
+  toKey,
 } from "./format.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 import { read, shared } from "./requests.js";
@@ -134,7 +135,7 @@ export function readingMethods(queue: RemoteQueue) {
     },
 
     async getDeduplicationJobId(key) {
-      const holder = await findHolder(queue, key);
+      const holder = await findHolder(queue, toKey(key));
       return holder ? idOf(holder) : null;
     },
 

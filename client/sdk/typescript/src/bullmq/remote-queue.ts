@@ -3,7 +3,8 @@ import { sumQueueRows } from "../api.js";
 import type { QueueInfo } from "../info.js";
 import type { CallOrder, Rule } from "./call-order.js";
 import { ignoring } from "./errors.js";
-import { finishedOn, idOf, LINGER_MS, ownKeepOf, type Row, stateOf, toDuration } from "./format.js";
+import { finishedOn, idOf, LINGER_MS, ownKeepOf, type Row, stateOf } from "./format.js";
+import { toDuration, toKey } from "./format.js";
 import type { OfflineQueue } from "./offline-queue.js";
 import { type Query, read, shared, withQuery, write } from "./requests.js";
 
@@ -25,9 +26,9 @@ interface ListOptions extends Pick<ScanOptions, "oldestFirst" | "withData"> {
 }
 
 export const PAGE_MAX = 1000;
-const MUSTER_ID = /^[0-9a-z]{13}$/;
+export const MUSTER_ID = /^[0-9a-z]{13}$/;
 const LOWEST_ID = "0".repeat(13);
-const PREVIEW = { preview: "256" }; // bytes
+export const PREVIEW = { preview: "256" }; // bytes
 const NOT_LINGERING = { except_retain_for: toDuration(LINGER_MS) };
 const STATES: Record<string, Row["state"][]> = {
   waiting: ["ready", "scheduled"],
@@ -62,8 +63,8 @@ function deleteOrCancel(id: string, state: Row["state"]): Promise<object> {
   return orderJob(id, "cancel", { unless_running: "true" });
 }
 
-export function readJob(id: string): Promise<Row | undefined> {
-  return read<Row>(`jobs/${id}`).catch(ignoring("not_found", "gone", "invalid"));
+export function readJob(id: string, query: Query = {}): Promise<Row | undefined> {
+  return read<Row>(`jobs/${id}`, query).catch(ignoring("not_found", "gone", "invalid"));
 }
 
 export function endedSince(ms: number): Query {
@@ -95,14 +96,14 @@ export class RemoteQueue {
 
   /** Finds a job by BullMQ's or muster's ID, even if BullMQ counts it as removed. */
   async findAny(id: string): Promise<Row | undefined> {
-    if (MUSTER_ID.test(id)) {
-      const row = await readJob(id);
-      if (row?.queue === this.name) return row;
-    }
+    const row = MUSTER_ID.test(id) ? await readJob(id) : undefined;
+    const own = row?.queue === this.name ? row : undefined;
+    // A cancelled job may have moved to Redis, and come back with its old ID as a key.
+    if (own && own.state !== "cancelled") return own;
 
-    const rows = await this.lookUp({ idempotency_key: id }).catch(ignoring("invalid"));
+    const rows = await this.lookUp({ idempotency_key: toKey(id) }).catch(ignoring("invalid"));
     const keyed = rows?.[0];
-    return keyed && idOf(keyed) === id ? keyed : undefined;
+    return keyed && idOf(keyed) === id ? keyed : own;
   }
 
   async find(id: string): Promise<Row | undefined> {

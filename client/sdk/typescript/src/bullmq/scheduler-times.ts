@@ -5,6 +5,8 @@ import { metaOf, toDuration, toMillis } from "./format.js";
 
 export interface Schedule {
   name: string;
+  state: "active" | "begins" | "paused" | "ended" | "error";
+  error: string | null;
   /** The time up to which its runs are decided; at first, that of its creation. */
   through: string;
   next: { utc: string }[];
@@ -115,6 +117,18 @@ export async function storeInterval(draft: Draft, repeat: Interval): ReturnType<
 
   const { next } = await draft.store({ offset });
   return { schedule: { ...schedule, next }, runsNow: true };
+}
+
+/** The strategy for a scheduler from Redis, whose next run there is at `next`. */
+export async function storeMoved(draft: Draft, every: number | undefined, next: number) {
+  const schedule = await draft.store(every ? phaseStartingAt(next, every) : undefined);
+  return { schedule, runsNow: false };
+}
+
+/** Whether the schedule has yet to reach this time, or has run since then. */
+export function coversRun({ through, last }: Schedule, time: number): boolean {
+  const second = toMillis(toSecond(time)) ?? 0;
+  return Date.parse(through) < second || (toMillis(last?.nominal_time) ?? 0) >= second;
 }
 
 /** The strategy for a pattern, and for the option `repeat`, whose intervals count from 1970. */

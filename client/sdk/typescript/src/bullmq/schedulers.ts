@@ -178,5 +178,5 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     for (const { key } of all) await methods.removeJobScheduler(`${key}`);
   }
 
-  return { methods, addRepeatable, removeAll };
+  return { methods, addRepeatable, removeAll, put, readSchedule };
 }
