@@ -8,6 +8,7 @@ muster_integration(celery_disturbed celery_pools.Newest celery_pools.Installed c
 muster_integration(celery_deploys.Newest celery_deploys.Installed celery_pools.Descriptors)
 muster_integration(bullmq bullmq_compared bullmq_disturbed bullmq_kills bullmq_offline
                    bullmq_blocked bullmq_history bullmq_random bullmq_schedulers)
+muster_integration(bullmq_move.Killed bullmq_move.Move bullmq_move.OlderWeb)
 muster_integration(sidekiq sidekiq_compared sidekiq_kills sidekiq_unchanged)
 muster_integration(sidekiq_crashes sidekiq_deletes sidekiq_deploys sidekiq_disturbed
                    sidekiq_fetchers sidekiq_redis.Installed sidekiq_redis.Newer sidekiq_retries

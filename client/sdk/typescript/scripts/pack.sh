@@ -23,7 +23,7 @@ pack_tarball() {
 }
 
 node "$scripts/build.js" "$stage/package/dist"
-chmod +x "$stage/package/dist/esm/cli/main.js"
+chmod +x "$stage/package/dist/esm/cli/main.js" "$stage/package/dist/cjs/bullmq/move/main.js"
 pack_tarball library "$@"
 for bundle; do
     cp -R "$bundle" "$stage/package"
