@@ -6,6 +6,7 @@ import re
 
 from lib.main import main
 from lib.programs import wait_for
+from lib.rails import TOP
 from lib.sidekiq import APPLICATIONS, SidekiqCase
 
 DEVELOPMENT = {"RAILS_ENV": "development"}
@@ -25,6 +26,20 @@ BOOKMARKS = {"": "home", "/queues": "home", "/metrics/Echo": "home",
              "/retries/": "jobs?q=state%3Afailing", "/morgue?page=2": "jobs?q=state%3Aparked",
              "/scheduled/1700000000.5-b4a577": "jobs?q=b4a577",
              "/queues/%0D%0A%FF": "queue?name=%0D%0A%FF"}
+VIEWS = re.findall(r'PAGE_VIEW\("(.*)"', (TOP / "client/web/page/files.def").read_text())
+OUTCOMES = {
+    **{f"GET {path}": 200 for path in [*VIEWS, "/healthz", "/readyz"]},
+    # the plugin's routes and assets
+    "GET /timetable": 200, "GET /timetable/caf%C3%A9%20report": 200, "POST /timetable": 200,
+    "GET /queues/mail/timetable": 200, "GET /plugin/tab.css": 200, "GET /images/logo.png": 200,
+    # later routes
+    "GET /exporter": "pass", "GET /exporter/": "pass", "HEAD /exporter": "pass",
+    "POST /exporter": "pass", "GET /jobs/export": "pass",
+    # Sidekiq's own routes
+    "GET /queues%2Fdefault": "/home", "POST /queues/default": 501, "POST /%71ueues/default": 501,
+    "POST /busy": 501, "POST /scheduled": 501, "POST /morgue/all/delete": 501,
+    # nobody's routes
+    "GET /v1/nothing": 404, "GET /%FF": 400, "OPTIONS /timetable": 400}
 
 
 class InRack(SidekiqCase):
@@ -34,7 +49,7 @@ class InRack(SidekiqCase):
         self.assertEqual(self.notes("status"), [[status] for _, status in ENVIRONMENTS])
         self.assertIn("MUSTER_SIDEKIQ_WEB=on", self.notes("refusal")[0][0])
         self.assertEqual(self.notes("stamps"), [["keywords", "block", "other"]] * 2)
-        self.assertEqual(self.notes("tab"), [[501, 404]])
+        self.assertEqual(self.notes("tab"), [[200, 404]])
         self.assertEqual(self.notes("saves the session"), [[True], [False]])
         self.assertEqual(self.notes("own page"), [[200]])
 
@@ -45,6 +60,32 @@ class InRack(SidekiqCase):
     def test_required_after_muster(self) -> None:
         self.use_sidekiq(newer=False)
         self.check("muster-first")
+
+
+class OtherRoutes(SidekiqCase):
+    maxDiff = None
+
+    def check(self, outcomes: dict[str, object]) -> None:
+        self.start_redis()
+        self.write_file("plugin/tab.css", "form { margin: 0 }")
+        self.run_to_end("ruby", APPLICATIONS / "tabs.rb", *outcomes)
+        self.assertEqual({line: outcome for line, outcome in self.notes("outcome")}, outcomes)
+        self.assertEqual(self.notes("closed"), [[401, 501, 2]] * len(outcomes))
+        self.assertIn("3 Scheduled 0 Dead nightly report", self.notes("tab")[0][0])
+        self.assertEqual(self.notes("other site"), [[403, 403]])
+        self.assertEqual(self.notes("no session"), [["pass"]])
+        self.assertIn("main.js", self.notes("shared path")[0][0])
+        self.assertEqual([job["args"]["args"] for job in self.json("list", "--state=ready")],
+                         [["report"]])
+
+    def test_sidekiq_7(self) -> None:
+        self.use_sidekiq()
+        self.check({**OUTCOMES, "GET /metrics": "/home", "GET /filter/dead": "/home",
+                    "POST /change_locale": "http://example.org/timetable"})
+
+    def test_the_installed_sidekiq(self) -> None:
+        self.use_sidekiq(newer=False)
+        self.check({**OUTCOMES, "GET /profiles": "pass"})
 
 
 class InRails(SidekiqCase):
@@ -69,6 +110,8 @@ class InRails(SidekiqCase):
         self.assertEqual(self.ask("HEAD", "/sidekiq", **SIGNED_IN).status, 200)
         self.web.stop()
         self.assertEqual(self.ask("HEAD", "/sidekiq", **SIGNED_IN).status, 502)
+        self.get("/sidekiq/exporter", 204, **SIGNED_IN)
+        self.get("/sidekiq/exporter", 401, **ADMIN)
 
     def check_login(self) -> None:
         page = self.get("/sidekiq/", 200, **SIGNED_IN)

@@ -18,6 +18,7 @@ Admin.routes.draw do
   require "sidekiq/web"
   Sidekiq::Web.use(Rack::Auth::Basic) { |_user, password| password == "sesame" }
   constraints(->(request) { request.cookies["admin"] }) { mount Sidekiq::Web => "/sidekiq" }
+  mount ->(_env) { [204, {}, []] } => "/sidekiq/exporter"
 end
 
 Echo.perform_async("now")

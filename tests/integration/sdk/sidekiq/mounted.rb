@@ -49,7 +49,7 @@ else
 end
 [Sidekiq::Web, instance].each { note("stamps", *get(app: _1, lint: true)["stamps"].split) }
 built = notes("built")
-note("tab", get("/locks").status, get("/nothing").status)
+note("tab", get("/locks", "rack.session" => {}).status, get("/nothing").status)
 abort "middleware loses its state between requests" unless notes("built") == built
 %w[/home /v1/queues].each do |path|
   options = {}

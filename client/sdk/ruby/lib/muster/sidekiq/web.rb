@@ -5,6 +5,7 @@ module Muster
     # Serves muster's page at the route of Sidekiq::Web, whose own page would show no jobs.
     # @api private
     module Web
+      autoload :Original, "#{__dir__}/web/original"
       autoload :Router, "#{__dir__}/web/router"
 
       SWITCHED_OFF = <<~TEXT

@@ -4,10 +4,13 @@ module Muster
   module Sidekiq
     module Web
       # A Rack application that serves muster's page, and keeps Sidekiq's addresses working for
-      # bookmarks and monitoring.
+      # bookmarks, monitoring and plugins.
       # @api private
       module Router
         PAGE = Page.new(user: ->(env) { env["REMOTE_USER"].to_s.b[/.+/] || "Sidekiq::Web" })
+        # These are listed here, so that other routes do not depend on an answer from muster web.
+        PAGE_PATHS = %w[home jobs job batches batch orders errors workers schedules queue
+                        healthz readyz].freeze
         STATES = { "busy" => "running", "retries" => "failing", "scheduled" => "scheduled",
                    "morgue" => "parked" }.freeze
         FIGURES = { processed: :processed, failed: :failed, busy: :workers_size,
@@ -15,16 +18,18 @@ module Muster
                     retries: :retry_size, dead: :dead_size,
                     default_latency: :default_queue_latency }.freeze
         NO_REDIS = { error: "Redis statistics are not available on muster" }.freeze
-        NO_TABS = "Plugin tabs are not available because muster's web page replaces Sidekiq::Web.\n"
+        REPLACED = "Sidekiq's own pages cannot manage jobs in muster; use muster's web page.\n"
 
         class << self
           def call(env)
             path = env["PATH_INFO"].to_s.b.split("/").drop(1)
             method = env["REQUEST_METHOD"]
             return check_health if path.empty? && method == "HEAD"
-            return serve_page(env, path) unless %w[GET HEAD].include?(method)
+            return PAGE.call(env) if path in ["v1" | "page", *]
+            return serve_view(env) if path.empty? || PAGE_PATHS.include?(path.join("/"))
+            return serve_read(env, path) if %w[GET HEAD].include?(method)
 
-            serve_stats(path) || redirect(env, path) || serve_page(env, path)
+            Original.call(env) { text_response(501, REPLACED) }
           end
 
           def text_response(status, text)
@@ -33,22 +38,18 @@ module Muster
 
           private
 
-          def serve_page(env, path)
-            # Page never saves the session, but middleware may have stored a login for this view.
-            env = env.except("rack.session.options") unless path in ["v1" | "page", *]
-            response = PAGE.call(env)
+          # Page never saves the session, but middleware may have stored a login for this view.
+          def serve_view(env) = PAGE.call(env.except("rack.session.options"))
 
-            is_missing_tab = response.first == 404 && ::Sidekiq::Web.tabs.value?(path.first)
-            return text_response(501, NO_TABS) if is_missing_tab
-
-            response
-          end
-
-          def redirect(env, path)
+          def serve_read(env, path)
             segments = path.map { |segment| ::Rack::Utils.unescape_path(segment).b }
             view = view_for(segments)
-            return unless view
+            return redirect(env, view) if view
 
+            serve_stats(path) || Original.call(env) { redirect(env, "home") }
+          end
+
+          def redirect(env, view)
             Page.build_response(302, "Location" => "#{env["SCRIPT_NAME"]}/#{view}")
           end
 
@@ -56,7 +57,7 @@ module Muster
           def view_for(path)
             case path
             in ["queues", name] then "queue?#{URI.encode_www_form(name:)}"
-            in ["queues" | "metrics" | "profiles", *] then "home"
+            in ["queues"] then "home"
             in [set] if STATES.key?(set) then search_view("state:#{STATES[set]}")
             in [set, key] if STATES.key?(set) then search_view(key.split("-", 2).last)
             else nil
