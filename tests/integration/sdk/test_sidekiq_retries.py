@@ -1,4 +1,5 @@
-"""Tests that a retry has the payload that Sidekiq would store in Redis, or says why not."""
+"""Tests that a retry has the payload that Sidekiq would store in Redis, or says why not, and that
+jobs can be retried from the console."""
 import threading
 
 from conformance.proxy import Proxy
@@ -7,6 +8,7 @@ from lib.programs import wait_for
 from lib.sidekiq import APPLICATIONS, SIDEKIQ, SidekiqCase
 
 FLAGS = ["-r", APPLICATIONS / "changed_args.rb"]
+CONSOLE = ["-r", APPLICATIONS / "console.rb"]
 PUSH = "%w[plugin retry_in field limit count middleware].each { Cursor.perform_async(_1, 0) }"
 
 
@@ -37,6 +39,23 @@ class Retries(SidekiqCase):
 
     def test_sidekiq_7(self):
         self.compare(newer=True)
+
+    def retry_from_the_console(self, server, **more):
+        self.run_to_end("ruby", *CONSOLE, "-e", "fill_sets", **more)
+        self.assertEqual(server.stop(), 0)
+        (self.folder / "notes").write_text("")
+        self.run_to_end("ruby", *CONSOLE, "-e", "retry_jobs", **more)
+        return self.notes("console")
+
+    def test_the_console_retries_the_same_jobs_as_on_redis(self):
+        self.use_sidekiq()
+        self.start_redis()
+        expected = self.retry_from_the_console(self.start(*SIDEKIQ, *CONSOLE, WITHOUT_MUSTER="1"),
+                                               WITHOUT_MUSTER="1")
+        self.assertEqual([len(jobs) for jobs in expected[-1][-1]], [1, 0, 0, 8, 2])
+        self.post("/v1/jobs", {"kind": "not-ruby"}, 201)
+        self.assertEqual(self.retry_from_the_console(self.start_on_muster(*CONSOLE)), expected)
+        self.assertEqual([job["kind"] for job in self.json("list", "--state=parked")], ["not-ruby"])
 
     def test_a_late_answer_does_not_double_the_retry(self):
         self.use_sidekiq()

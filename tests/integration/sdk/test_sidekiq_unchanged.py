@@ -297,6 +297,7 @@ class Refusals(Unchanged):
             "Echo.set(muster: { max_attempts: 2 }).perform_async": "use `sidekiq_options retry",
             "Echo.set(muster: { uniq: 2 }).perform_async": "unknown option :uniq",
             "Sidekiq::RetrySet.new.kill_all": "does not support Sidekiq::RetrySet#kill_all; use",
+            "Sidekiq::ScheduledSet.new.first.kill": "does not support Sidekiq::SortedEntry#kill",
             "Sidekiq::ScheduledSet.new.first.reschedule(1)":
                 "does not support Sidekiq::SortedEntry#reschedule; use `perform_at`",
             "Sidekiq::Stats::History.new(1)": "Stats::History",

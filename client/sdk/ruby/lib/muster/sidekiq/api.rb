@@ -15,14 +15,11 @@ module Muster
       PAGE = 500 # jobs
       FIRST_ID = "0" * 13 # a list that begins after this ID has the oldest job first
       TOO_OLD = %w[invalid unknown_type].freeze # how older programs refuse a new parameter
+      TOO_LATE = %w[not_found gone wrong_state].freeze # a listed job has started or ended since
       # What to use instead of an unsupported call.
       ALTERNATIVES = {
         "SortedEntry#reschedule" =>
-          "`perform_at` followed by `delete` (or the reverse, if the job has a unique key or lock)",
-        "SortedEntry#retry" => 'Muster.api("POST", "jobs/ID/retry") with the muster job ID',
-        "SortedEntry#add_to_queue" =>
-          'Muster.api("POST", "jobs/ID/run-now") (or "jobs/ID/retry" for a failed job) ' \
-          "with the muster job ID"
+          "`perform_at` followed by `delete` (or the reverse, if the job has a unique key or lock)"
       }.freeze
 
       class << self
@@ -46,6 +43,17 @@ module Muster
         end
 
         def dump(job) = JSON.generate(Envelope.build_stored_payload(job))
+
+        # Moves a job that was listed in this state to its queue. Returns false if it is too late.
+        def enqueue(id, state)
+          action = state == "parked" ? "retry" : "run-now"
+          Muster.api("POST", "jobs/#{id}/#{action}")
+          true
+        rescue Error => e
+          raise unless TOO_LATE.include?(e.code)
+
+          false
+        end
 
         private
 

@@ -6,8 +6,6 @@ module Muster
       # Removes listed jobs from muster. As on Redis, a job that has started since keeps running.
       # @api private
       module Removal
-        TOO_LATE = %w[not_found gone wrong_state].freeze
-
         class << self
           # Returns false if the job has started or ended.
           def remove(job)

@@ -27,7 +27,10 @@ module Muster
           @job = job
         end
 
-        API.refuse_methods(self, "SortedEntry", %i[reschedule kill retry add_to_queue])
+        def retry = API.enqueue(job.id, job.state)
+        alias add_to_queue retry
+
+        API.refuse_methods(self, "SortedEntry", %i[reschedule kill])
       end
 
       # What queues and sets share. Each has `jobs`, their usual `state`, and `build_entry`.
@@ -104,6 +107,12 @@ module Muster
         end
 
         def clear_in_muster = Removal.remove_all(jobs)
+
+        # The jobs are listed first, since one that fails again may return to the set as a new job.
+        def retry_all
+          ids = jobs.map(&:id).to_a
+          ids.reverse.count { |id| API.enqueue(id, state) }
+        end
 
         def delete_by_value_in_muster(_name, value)
           entry = @entries[value]
@@ -193,7 +202,7 @@ module Muster
 
       [Queue, *sets].each do |replacement|
         label = replacement.name.split("::").last
-        supported = [:name, *replacement.instance_methods(false), *Listing.instance_methods]
+        supported = [:name, *replacement.instance_methods(false), *JobSet.instance_methods]
         refuse_methods(replacement, label, Originals.names(replacement) - supported)
       end
     end

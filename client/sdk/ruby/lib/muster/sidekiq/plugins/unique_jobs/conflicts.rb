@@ -100,7 +100,7 @@ module Muster
 
             Muster.api("POST", "jobs/#{job.id}/cancel?unless_running=true")
           rescue Error => e
-            raise unless API::Removal::TOO_LATE.include?(e.code)
+            raise unless API::TOO_LATE.include?(e.code)
           end
         end
       end
