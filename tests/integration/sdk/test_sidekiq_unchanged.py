@@ -65,6 +65,19 @@ class Features(Unchanged):
             "Sidekiq::DeadSet.new.first.delete; Fails.set(retry_count: 24).perform_async",
             'dead = Sidekiq::DeadSet.new; await { dead.any? }; dead.first["retry_count"]')[1], 27)
 
+    def test_a_job_inherits_no_outcome_from_the_one_before(self):
+        self.write_file("app.rb", f"""
+            require "{FLAGS[1]}"
+            Skip = Class.new {{ def call(job, *) = (yield unless job.is_a?(Fails)) }}
+            Sidekiq.configure_server {{ |config| config.server_middleware {{ _1.add(Skip) }} }}""")
+        self.evaluate('[Echo, Fails, Slow].each { _1.set(muster: {batch: "b"}).perform_async(1) }')
+        worker = self.start_on_muster("-r", "./app.rb", "-c", "1", "-t", "1")
+        self.await_notes("slow")
+        worker.stop()
+        self.assertEqual(self.find_job("Echo", "completed")["result"], [1])
+        self.assertIsNone(self.find_job("Fails", "completed")["result"])
+        self.find_job("Slow", "ready")
+
     def test_retries_that_must_not_become_a_new_job(self):
         self.evaluate('Muster.submit("Fails", [1], max_attempts: 1)',
                       'Fails.set(retry: 1, retry_queue: "low", muster: { on_failure: "Echo", '

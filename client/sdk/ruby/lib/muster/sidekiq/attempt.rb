@@ -10,12 +10,13 @@ module Muster
     # @api private
     class Attempt
       CONSTANT = /\A(::)?[A-Z]\w*(::[A-Z]\w*)*\z/
+      CAPSULE_BY_QUEUE = {} # rubocop:disable Style/MutableConstant
 
       def initialize(run)
         @run = run
-        capsule = find_capsule(run.queue)
+        capsule = CAPSULE_BY_QUEUE[run.queue] ||= find_capsule(run.queue)
         Thread.current[:sidekiq_capsule] = capsule
-        @processor = Processor.new(run, capsule || Sidekiq.settings)
+        @processor = Processor.for(capsule || Sidekiq.settings)
       end
 
       # Sidekiq drops what `perform` returns, so it is stored only where a batch may want it.
@@ -23,11 +24,13 @@ module Muster
         json = RawArguments.generate(build_payload, @run)
         Plugins::Throttled.admit(@run, json)
 
-        error = @processor.call(json)
+        error = @processor.call(@run, json)
         raise error || @run.stopped_error unless @processor.acknowledged?
 
         apply_decision(@processor.decision, json, error)
         @processor.result if @run.batch
+      ensure
+        @processor.reset
       end
 
       private

@@ -63,7 +63,8 @@ module Muster
           fields = { **yield, "class" => job.kind } unless has_own_fields
 
           payload = { "args" => Job.arguments_of(args) }
-          payload.update(fields, "queue" => job.queue)
+          payload.update(fields)
+          payload["queue"] = job.queue
           payload["jid"] ||= job.id
           restore_active_job(payload, job.id)
           payload["retry_count"] = Payload.retry_count(fields) + failures if failures.positive?

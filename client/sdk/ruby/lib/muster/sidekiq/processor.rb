@@ -12,7 +12,7 @@ module Muster
       Checks.check_methods(superclass, :local, :send_to_morgue, *version_specific)
 
       # { retry: PAYLOAD }, with its time; { dead: PAYLOAD }; an Outcome of the job's own; or nil.
-      attr_reader :decision
+      attr_accessor :decision
 
       # This surrounds the middleware. Park, Snooze and waiting steps are not errors to retry.
       def local(*)
@@ -47,7 +47,7 @@ module Muster
       end
     end
 
-    # Sidekiq's processor, for a single job and without a thread. It is also that job's unit of
+    # Sidekiq's processor, without a thread of its own. It is also the current job's unit of
     # work, which a fetch from Redis would return.
     # @api private
     class Processor < ::Sidekiq::Processor
@@ -55,23 +55,35 @@ module Muster
 
       attr_reader :result
 
-      def initialize(run, capsule)
+      # As in Sidekiq, a server's thread keeps its processor. In tests, jobs may run within jobs.
+      def self.for(capsule)
+        return new(capsule) unless Sidekiq.server?
+
+        processors = Thread.current[:muster_processors] ||= {}.compare_by_identity
+        processors[capsule] ||= new(capsule)
+      end
+
+      def initialize(capsule)
         if BEFORE_6_5
           super(nil, capsule)
         else
           super(capsule)
         end
-        @run = run
         @retrier = Retrier.new(capsule)
       end
 
       # Returns the error that Sidekiq has reported, or nil. What it raises may be a later stop.
-      def call(json)
+      def call(run, json)
+        @run = run
         @job = json
         @run.raising_on_stop { process(self) }
         nil
       rescue Exception # rubocop:disable Lint/RescueException
         @error
+      end
+
+      def reset
+        @run = @job = @result = @error = @acknowledged = @retrier.decision = nil
       end
 
       def handle_exception(error, *)
@@ -80,7 +92,7 @@ module Muster
       end
 
       def decision = @retrier.decision
-      def stopping? = @run.draining?
+      def stopping? = @run&.draining?
       def queue_name = @run.queue
       def acknowledged? = @acknowledged
 

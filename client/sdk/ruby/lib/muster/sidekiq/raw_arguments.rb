@@ -11,6 +11,11 @@ module Muster
       MIN_LINE = 600 # bytes; a shorter line is faster to parse whole
       MARK = %("#{SecureRandom.hex}").freeze # the placeholder
 
+      # Stands for a line's "args". `envelope` has the placeholder, and the other two are JSON text.
+      Unparsed = Struct.new(:envelope, :arguments, :line) do
+        def args = @args ||= JSON.parse(line)["args"]
+      end
+
       # Returns the line of a Sidekiq job, whose "args" are parsed only on demand; or else nil.
       def self.parse_line(text)
         return if text.bytesize < MIN_LINE
@@ -20,19 +25,17 @@ module Muster
         return if tail.empty? || head.include?('"args":')
 
         line = JSON.parse("#{head}#{START}#{MARK}#{FINISH}#{tail}")
-        line.default_proc = lambda do |_line, key|
-          line[key] = JSON.parse(text)[key] if key == "args"
-        end
-
-        envelope = line.delete("args")
-        line.update(envelope:, arguments:)
+        line["args"] = Unparsed.new(line["args"], arguments, text)
+        line
       rescue JSON::ParserError
         nil # FINISH was within the arguments
       end
 
       # Returns the payload as JSON, with the run's arguments instead of the placeholder.
       def self.generate(payload, run)
-        JSON.generate(payload).sub(MARK) { run.raw_arguments }
+        json = JSON.generate(payload)
+        json.sub!(MARK) { run.raw_arguments }
+        json
       end
     end
   end

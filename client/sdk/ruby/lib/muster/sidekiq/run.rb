@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "classes"
+require_relative "raw_arguments"
 
 module Muster
   # The running side of muster/sidekiq.
@@ -13,9 +14,11 @@ module Muster
         @sidekiq_job
       end
 
+      def args = unparsed? ? super.args : super
+
       # The args, in which a placeholder may stand for Sidekiq's arguments, and those as JSON text.
-      def envelope = @line[:envelope] || args
-      def raw_arguments = @line[:arguments]
+      def envelope = unparsed? ? @line["args"].envelope : args
+      def raw_arguments = @line["args"].arguments
 
       def last_checkpoint = @saved_checkpoint || checkpoint
 
@@ -61,6 +64,8 @@ module Muster
       end
 
       private
+
+      def unparsed? = @line["args"].is_a?(RawArguments::Unparsed)
 
       def dispatch
         return super unless sidekiq_job?

@@ -155,7 +155,7 @@ module Muster
       # As in Sidekiq, an error ends its thread, and with it what the job has left in thread-locals.
       def perform_and_answer(run)
         answer = super
-        return if answer in { ok: _ } | { requeue: true }
+        return if answer.key?(:ok) || answer[:requeue]
 
         start_thread
         Thread.exit
