@@ -110,6 +110,26 @@ static bool put_short_real(struct buf *out, double value)
     return false;
 }
 
+/* Writes a Unix time that has too many digits for put_short_real(), as "%.16g" or "%.17g" would.
+ * Returns false for other numbers. The fraction has at most 23 bits, so `scaled` is exact. */
+static bool put_unix_time(struct buf *out, double value)
+{
+    if (value < 1e9 || value >= 1e10)
+        return false;
+    uint64_t seconds = (uint64_t)value, scale = 1000000;
+    for (int places = 6; places <= 7; places++, scale *= 10) {
+        double scaled = (value - (double)seconds) * (double)scale;
+        uint64_t fraction = (uint64_t)(scaled + 0.5);
+        if ((double)fraction - scaled == 0.5) /* printf rounds a tie to even */
+            fraction -= fraction % 2;
+        if ((double)seconds + (double)fraction / (double)scale == value) {
+            put_decimal(out, false, seconds * scale + fraction, places);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Writes the shortest form that is read as the same number, with a point or an exponent, so that it
  * stays a float. */
 static void put_real(struct buf *out, double value)
@@ -119,7 +139,7 @@ static void put_real(struct buf *out, double value)
         put(out, "null");
         return;
     }
-    if (put_short_real(out, value))
+    if (put_short_real(out, value) || put_unix_time(out, value))
         return;
     for (int digits = 15; digits <= 17; digits++) {
         snprintf(text, sizeof(text), "%.*g", digits, value);

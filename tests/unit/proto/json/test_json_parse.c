@@ -196,6 +196,17 @@ static void assert_printed(struct buf *value, const char *want)
     buf_reset(value);
 }
 
+static void assert_printed_as_by_libc(struct buf *value, double real)
+{
+    char text[64];
+    for (int digits = 15; digits == 15 || strtod(text, NULL) != real; digits++)
+        (void)snprintf(text, sizeof text, "%.*g", digits, real);
+    wire_float(value, real);
+    if (!strpbrk(text, ".e"))
+        memcpy(text + strlen(text), ".0", sizeof ".0");
+    assert_printed(value, text);
+}
+
 static void test_numbers_are_read_and_printed_as_libc_does(void **state)
 {
     struct rng rng = {2};
@@ -216,12 +227,29 @@ static void test_numbers_are_read_and_printed_as_libc_does(void **state)
         size_t len = strlen(text);
         (void)snprintf(text + len, sizeof text - len, "e%d", (int)rng_below(&rng, 61) - 30);
         assert_true(compare_with_reference(slice_str(text), ROOM));
-        for (int digits = 15; digits == 15 || strtod(text, NULL) != real; digits++)
-            (void)snprintf(text, sizeof text, "%.*g", digits, real);
-        wire_float(&value, real);
-        if (!strpbrk(text, ".e"))
-            memcpy(text + strlen(text), ".0", sizeof ".0");
-        assert_printed(&value, text);
+        assert_printed_as_by_libc(&value, real);
+    }
+    buf_fini(&value);
+}
+
+static void test_unix_times_are_printed_as_libc_does(void **state)
+{
+    static const uint64_t edges[] = {1000000000, 1ULL << 30, 1ULL << 31,
+                                     1ULL << 32, 1ULL << 33, 10000000000};
+    static const uint64_t clock_rates[] = {1000, 100000, 1000000, 1000000000};
+    struct rng rng = {3};
+    struct buf value;
+    (void)state;
+    buf_init(&value, ROOM);
+    for (size_t round = 0; round < ROUNDS; round++) {
+        uint64_t at_edge = edges[rng_below(&rng, COUNT(edges))] - rng_below(&rng, 2);
+        double seconds = (double)(round % 2 ? at_edge : rng_u64(&rng) % 12000000000);
+        /* Short binary fractions are the ones that lie halfway between two decimals. */
+        uint64_t rate = round % 3 ? UINT64_C(1) << rng_below(&rng, 25)
+                                  : clock_rates[rng_below(&rng, COUNT(clock_rates))];
+        const uint64_t ticks[] = {1, rng_below(&rng, rate), rate - 1};
+        for (size_t i = 0; i < COUNT(ticks); i++)
+            assert_printed_as_by_libc(&value, seconds + (double)ticks[i] / (double)rate);
     }
     buf_fini(&value);
 }
@@ -249,6 +277,7 @@ int main(void)
         cmocka_unit_test(test_generated_objects),
         cmocka_unit_test(test_a_repeated_key_is_found_among_many_at_the_deepest_level),
         cmocka_unit_test(test_numbers_are_read_and_printed_as_libc_does),
+        cmocka_unit_test(test_unix_times_are_printed_as_libc_does),
         cmocka_unit_test(test_plain_text_ends_at_each_special_byte),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
