@@ -15,7 +15,7 @@ from conformance.scripts import (HANG, NOT_JSON, PARK, RETURNED, THROW, Action, 
                                  value, wait)
 from lib.kills import Kills
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import Program, wait_for
 from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]
@@ -81,8 +81,7 @@ class Saga:
         """Most outcomes change when the work is repeated, so that a repetition shows."""
         if self.may_hang and self.chance.random() < 0.15:
             self.may_hang = False  # One is enough, since each takes time.
-            # While the process is busy, this also stops runs that do not hang. Python waits up to a
-            # second before a compensation if other jobs are starting threads.
+            # While the process is busy, this also stops runs that do not hang.
             self.options |= {"run_timeout": f"{RUN_TIMEOUT_MS}ms", "max_attempts": 1000}
             hang = self.chance.choice([HANG, pause(RUN_TIMEOUT_MS + 100)])
             return hang if attempts else self.at_first(hang)
@@ -117,6 +116,14 @@ def find_contradiction(notes: list[str]) -> str | None:
 
 class RandomSagas(RealCase):
     settings = Kills.settings
+
+    def start_workers(self, *flags: str) -> list[Program]:
+        """Python runs one job per process. Before a compensation, it waits a second for threads
+        that other jobs have started, so sagas that shared a process would time each other out."""
+        return [self.start_worker(subject, f"--queue={language}", *flags, "--processes=3", slots=1)
+                if language == "python" else
+                self.start_worker(subject, f"--queue={language}", *flags)
+                for language, subject in SUBJECTS.items()]
 
     def interrupt(self, how: str) -> None:
         if how == "handlers":
@@ -153,8 +160,20 @@ class RandomSagas(RealCase):
                  or all(self.show(job)["state"] in ("completed", "parked") for job in jobs),
                  f"the jobs {jobs} have noted {count} lines, or have ended")
 
+    def wait_until_ended(self, job: str, jobs: list[str]) -> None:
+        """The sagas compete for slots and processors, so one of them may have to wait for all the
+        others. This fails when none of them gets any further. A repeated note is no progress."""
+        def has_ended() -> bool:
+            return self.show(job)["state"] in ("completed", "parked")
+
+        def progress() -> int:
+            return sum(len({*self.read_notes(one)}) for one in jobs)
+        while not has_ended():
+            before = progress()
+            wait_for(lambda: progress() > before or has_ended(),
+                     lambda: f"a saga gets further, or this one ends: {self.show(job)}")
+
     def check_saga(self, job: str, saga: Saga) -> None:
-        self.wait_state(job, "completed", "parked")
         ended, notes = self.show(job), self.read_notes(job)
         story = f"{ended['error']}\nscript: {json.dumps(saga.script)}\nnotes: {notes}"
         self.assertIsNone(find_contradiction(notes), story)
@@ -170,8 +189,10 @@ class RandomSagas(RealCase):
         first = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
         for seed in range(first, first + int(os.environ.get("MUSTER_SEEDS") or 1)):
             print(f"MUSTER_SEED={seed}", flush=True)
-            for job, saga in self.run_sagas(random.Random(seed)).items():
+            sagas = self.run_sagas(random.Random(seed))
+            for job, saga in sagas.items():
                 with self.subTest(saga.options["queue"], seed=seed, job=job):
+                    self.wait_until_ended(job, [*sagas])
                     self.check_saga(job, saga)
 
 

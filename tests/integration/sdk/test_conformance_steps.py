@@ -136,9 +136,10 @@ class RealCase(StepChecks, WebCase):
             self.cluster.start_broker()
         super().start_web(*flags)
 
-    def start_worker(self, subject: pathlib.Path, *flags: str, url: str = "") -> Program:
+    def start_worker(self, subject: pathlib.Path, *flags: str, url: str = "",
+                     slots: int = 20) -> Program:
         app = f"--app=exec {shlex.quote(str(subject))} work 20"
-        self.worker = self.cluster.start_worker(app, *flags, slots=20,
+        self.worker = self.cluster.start_worker(app, *flags, slots=slots,
                                                 environment={"MUSTER_URL": url or self.url})
         return self.worker
 
