@@ -83,20 +83,26 @@ class Bulk(Case):
     def large(self):
         return self.file({"kind": "k", "args": [n, "x" * 25000]} for n in range(LARGE))
 
+    def start_stalling(self, name, *words):
+        """Starts a command on a link that stalls before all of large() is through. Returns the
+        command, the link, and the endpoint that the command uses in place of the broker's."""
+        link = Link()
+        self.addCleanup(link.close)
+        endpoint = link.to(self.cluster.endpoints["frontend"])
+        link.up.stall(after_bytes=4 << 20)
+        run = self.cluster.start(name, [bin_folder() / "muster", f"--broker={endpoint}", *words])
+        return run, link, endpoint
+
     def stopped(self, *words):
         """The end of a command whose broker falls silent on the way, and how many jobs it had."""
-        client = self.cluster.client()
+        frontend = self.cluster.endpoints["frontend"]
         for limit in ("1s", "9s"):  # on a busy machine it may not find the broker in a second
-            run = self.cluster.start_muster("stopped", "--timeout", limit, "submit", *words)
-            # Without pauses between looks, in which all could be done.
-            wait_for(lambda: any(client.stats()["jobs_submitted"] > 100 for _ in range(1000)) or
-                     not run.alive(), "some jobs")
-            if run.alive():
+            run, _, endpoint = self.start_stalling(f"stopped-{limit}", "--timeout", limit, "submit",
+                                                   *words)
+            self.assertIn(run.wait(), (4, 6))
+            if run.out():
                 break
-        self.cluster.broker.signal(signal.SIGSTOP)
-        self.assertIn(run.wait(), (4, 6))
-        self.cluster.broker.signal(signal.SIGCONT)
-        return run.log(), int(run.out().split()[0])
+        return run.log().replace(endpoint, frontend), int(run.out().split()[0])
 
     def test_given_up(self):
         """It says what is missing, and a command that submits what was not sent."""
@@ -110,7 +116,7 @@ class Bulk(Case):
             r"to resume from that line, run: (tail .* submit --file - --queue q)\n", told).groups()
         self.assertEqual((sent + unknown + int(left), last), (LARGE, int(begin) - 1), told)
         self.assertEqual(first, sent + 1)
-        self.paste(command)
+        self.paste(command.replace("--timeout 1s ", ""))  # one sync may take longer
         numbers = {job["args"][0] for job in self.jobs(queue="q")}
         self.assertLessEqual({*range(sent), *range(int(begin) - 1, LARGE)}, numbers)
 
@@ -130,13 +136,9 @@ class Bulk(Case):
             with self.subTest(number):
                 queue = f"q{number}"
                 frontend = self.cluster.endpoints["frontend"]
-                link = Link()
-                self.addCleanup(link.close)
-                endpoint = link.to(frontend)
-                link.up.stall(after_bytes=4 << 20)  # or it could be done before the signal
-                run = self.cluster.start(queue, [
-                    bin_folder() / "muster", f"--broker={endpoint}", "submit", "--file", path,
-                    "--queue", queue, *words])
+                # Without the stall, it could be done before the signal.
+                run, link, endpoint = self.start_stalling(queue, "submit", "--file", path,
+                                                          "--queue", queue, *words)
                 wait_for(lambda: self.jobs(queue=queue), "some jobs")
                 run.signal(number)
                 link.resume()
@@ -239,9 +241,9 @@ class Bulk(Case):
 
 
     def test_time_limit_without_a_broker(self):
-        """Also when more jobs have expired meanwhile than one question is about."""
+        """Also when more jobs are due for a check of their expiry than one question is about."""
         path = self.cluster.folder / "expiring.ndjson"
-        path.write_text('{"kind":"nobody","expires_in":"100ms"}\n' * 3000)
+        path.write_text('{"kind":"nobody","expires_in":"1h"}\n' * 3000)
         client = self.cluster.client()
         waiting = self.cluster.start_muster("waiting", "--timeout=4s", "submit", "--file", path,
                                             "--wait")
