@@ -177,11 +177,14 @@ class Cluster:
 
     # ---- the end ----
 
-    def kill_leftovers(self, command_part=""):
+    def kill_leftovers(self, command_part="", on_found=None):
         """Waits for the processes whose command contains this text to exit. Kills those that do
-        not, and returns them as problems."""
+        not, and returns them as problems. `on_found` gets their IDs each time that some remain."""
         def leftovers():
-            return {pid: command for pid, command in marked(self.marker) if command_part in command}
+            found = {pid: words for pid, words in marked(self.marker) if command_part in words}
+            if found and on_found:
+                on_found(set(found))
+            return found
 
         wrong = []
         try:
@@ -196,13 +199,13 @@ class Cluster:
     def end_child_workers(self):
         """Kills the applications that started their own worker, and returns leftover workers. The
         broker must still be running, because such a worker delivers its replies before it exits."""
-        workers = {pid for pid, command in marked(self.marker) if CHILD_WORKER_FLAG in command}
-        if not workers:
-            return []
-        for program in self.programs:
-            if workers.intersection(program.tree()):
-                program.kill()
-        return self.kill_leftovers(CHILD_WORKER_FLAG)
+        def kill_applications(workers):
+            for program in self.programs:
+                if workers.intersection(program.tree()):
+                    program.kill()
+
+        # An application that is still loading may start its worker during the wait.
+        return self.kill_leftovers(CHILD_WORKER_FLAG, kill_applications)
 
     def close(self):
         """Ends everything, and returns problems: sanitizer reports and leftover processes."""

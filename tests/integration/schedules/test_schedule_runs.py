@@ -1,6 +1,7 @@
 """Runs of schedules: what handlers, people and the feed are told of them. What is put, asked and
 fired comes from a client that speaks the protocol by itself; no scheduler is there."""
 import json
+import os
 import struct
 import time
 
@@ -92,7 +93,9 @@ class Handlers(Scheduled):
             self.assertEqual((line["args"], line["schedule"], line["nominal_time"]),
                              ([1], "tick", rfc3339(nominal + 60000 * at)))
         self.assertNotIn("schedule", self.json("submit", "job", "--wait")["result"])
-        self.assertEqual(self.json("submit", "env", "--wait")["result"], {"MUSTER_SERVE": "1"})
+        seen = self.json("submit", "env", "--wait")["result"]
+        added = {name: value for name, value in seen.items() if name not in os.environ}
+        self.assertEqual(added, {"MUSTER_SERVE": "1"})
 
 
 class Words(Scheduled):
