@@ -39,10 +39,13 @@ set_tests_properties(integration.nextjs PROPERTIES COST 1000)
 # These mostly repeat the newest Celery's tests with an older one.
 muster_nightly(integration.celery.OlderTasks integration.celery.OlderWorkers
                integration.celery_move.Installed integration.celery_pools.Installed
-               integration.failures.OlderCelery)
+               integration.failures.OlderCelery integration.celery_access.Installed
+               integration.celery_deploys.Installed integration.celery_sending.Installed)
 # Slow tests of rare cases.
 muster_nightly(integration.bullmq_disturbed integration.celery_disturbed
-               integration.sidekiq_disturbed)
+               integration.sidekiq_disturbed integration.bullmq_move.Move
+               integration.bullmq_move.OlderWeb integration.conformance_spool_stuck
+               integration.sdk_shards)
 if(PQ_FOUND)
   muster_integration(postgres_step_kills sql_database)
 endif()
