@@ -117,6 +117,15 @@ class Ci(Scripts):
         self.assertIn("frameworks.sh \n", calls)
         self.assertIn("setup.sh engine\n", calls)
 
+    def test_a_failure_of_the_short_suite_is_repeated_at_the_end(self):
+        self.fake(FRAMEWORKS)
+        self.write("build/quick/report.xml", '<testsuite><testcase name="a" status="fail">'
+                   "<system-out>the reason</system-out></testcase></testsuite>")
+        self.assertNotIn("the reason", self.run_script(".ci/run")[0])
+        self.fake("run", 'echo "$*"; [ "$*" != test ]')
+        output, _ = self.run_script(".ci/run", status=1)
+        self.assertRegex(output, "(?s)test ci\n.*Failed: a\nthe reason\n.*ci: ./run test failed")
+
     def test_a_failed_download_fails_the_run_after_the_tests(self):
         self.fake("bin/micromamba", "exit 1")
         output, _ = self.run_script(".ci/run", status=1)
