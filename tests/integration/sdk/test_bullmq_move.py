@@ -205,6 +205,20 @@ class Move(MoveCase):
         self.assertIn('job "a" has changed in Redis', program.log())
         self.assertEqual(self.names("redis"), ["new"])
 
+    def test_a_timestamp_may_have_a_fraction(self):
+        for source in OTHER:
+            self.js(f"""for (const delay of [0, HOUR])
+                await {source}.add("x", {{}}, {{ timestamp: Date.now() + 0.5, delay }})""")
+            self.move(source)
+            self.assertEqual(self.names(source), [])
+        self.assertEqual(self.names("redis"), ["x"] * 4)
+
+    def test_a_job_that_cannot_be_removed_does_not_hold_up_the_rest(self):
+        self.js('await redis.add("damaged"); await redis.add("fine", {}, { delay: HOUR })')
+        self.redis_cli("hset", "bull:shop:1", "timestamp", "2027-01-04")
+        self.assertEqual(self.move("redis", status=1).count('job "1" has changed'), 1)
+        self.assertEqual(self.names("redis"), ["damaged"])
+
     def test_hidden_values_move_only_to_muster(self):
         self.js("""const data = { user: { password: "sesame" } };
             await redis.addBulk([{ name: "plain", data }, { name: "open" },

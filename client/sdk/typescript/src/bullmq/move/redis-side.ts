@@ -40,7 +40,8 @@ const SCRIPTS = {
   // BullMQ's own script would search the whole list for each job, from the wrong end.
   removeIfUnchanged: `
     local key, id, job = KEYS[1] .. ARGV[1], ARGV[2], KEYS[1] .. ARGV[2]
-    if tonumber(redis.call("HGET", job, "timestamp")) ~= tonumber(ARGV[3]) then return 0 end
+    local timestamp = tonumber(redis.call("HGET", job, "timestamp"))
+    if not timestamp or math.floor(timestamp) ~= tonumber(ARGV[3]) then return 0 end
     local isList = redis.call("TYPE", key).ok == "list"
     local removed = isList and redis.call("LREM", key, -1, id) or redis.call("ZREM", key, id)
     if removed == 0 then return 0 end
@@ -145,9 +146,10 @@ export class RedisSide implements Side {
   async *pages(): AsyncGenerator<Page> {
     for (const state of STATES) {
       let staying = 0;
-      const remove = (jobs: MovingJob[]) => {
-        staying -= jobs.length;
-        return this.#removeJobs(state, jobs);
+      const remove = async (jobs: MovingJob[]) => {
+        const changed = await this.#removeJobs(state, jobs);
+        staying -= jobs.length - changed.length;
+        return changed;
       };
 
       while (true) {

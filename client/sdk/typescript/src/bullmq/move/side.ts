@@ -54,9 +54,10 @@ function isSameData(original: string, copy: string): boolean {
 }
 
 export function isSameJob(original: JobJson, copy: JobJson): boolean {
-  const fields = ["id", "name", "timestamp"] as const;
-  const hasSameFields = fields.every((field) => original[field] === copy[field]);
-  return hasSameFields && isSameData(original.data, copy.data);
+  const hasSameFields = original.id === copy.id && original.name === copy.name;
+  // On Redis, BullMQ drops the fraction of a timestamp when it reads the job.
+  const hasSameTime = Math.floor(original.timestamp) === Math.floor(copy.timestamp);
+  return hasSameFields && hasSameTime && isSameData(original.data, copy.data);
 }
 
 export function templateDataOf({ template }: JobSchedulerJson): string {
