@@ -219,6 +219,35 @@ class Move(MoveCase):
         self.assertEqual(self.move("redis", status=1).count('job "1" has changed'), 1)
         self.assertEqual(self.names("redis"), ["damaged"])
 
+    def test_a_scheduler_stays_with_a_next_job_that_cannot_move(self):
+        upsert = """const upsert = (key) => redis.upsertJobScheduler(
+            key, { pattern: "0 9 29 2 *" });"""
+        self.js(upsert + """await (await upsert("promoted")).promote();
+            await (await upsert("delayed")).changeDelay(HOUR);
+            await (await upsert("updated")).updateData({ v: 2 });
+            await upsert("untouched");
+            // Its schedule fits in 1 KiB, but its overdue job does not.
+            const earlier = Date.now() - 2 * HOUR;
+            Date.now = () => earlier;
+            await redis.upsertJobScheduler("x".repeat(330),
+                                           { every: 5 * HOUR, startDate: earlier + HOUR })""")
+        said = self.move("redis", status=1)
+        self.assertEqual((said.count("promoted or edited"), said.count("1 KiB")), (3, 1), said)
+        jobs, schedulers, *_ = self.js(DESCRIBE % "queue")
+        self.assertEqual((jobs, [one[0] for one in schedulers]), ({}, ["untouched"]))
+        self.assertEqual(len(self.names("redis")), 4)
+
+        self.js(upsert + 'for (const key of ["promoted", "delayed", "updated"]) await upsert(key)')
+        self.assertIn("moved 0 jobs and 3 schedulers", self.move("redis", status=1))
+
+    def test_a_next_job_that_a_worker_has_added_is_not_an_edited_one(self):
+        self.js("""await redis.upsertJobScheduler("a", { every: HOUR }, { data: { b: .1, a: [] } });
+            await redis.upsertJobScheduler("b", { pattern: "0 9 29 2 *", immediately: true });
+            const worker = work(redis, (job) => job.updateData({ step: 1 }));
+            await until(async () => await redis.getCompletedCount() === 2);
+            await worker.close()""")
+        self.assertIn("moved 0 jobs and 2 schedulers", self.move("redis"))
+
     def test_hidden_values_move_only_to_muster(self):
         self.js("""const data = { user: { password: "sesame" } };
             await redis.addBulk([{ name: "plain", data }, { name: "open" },

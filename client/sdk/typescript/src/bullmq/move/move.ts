@@ -16,6 +16,9 @@ const format = (count: number): string => count.toLocaleString("en-US");
 const pluralize = (count: number, noun: string): string =>
   `${format(count)} ${noun}${count === 1 ? "" : "s"}`;
 
+const isRefusal = (error: unknown): error is MusterError =>
+  error instanceof MusterError && REFUSAL_CODES.includes(error.code);
+
 const conflict = (reason: string): Error =>
   invalidError(`${reason}; remove one of the two, and run the command again`);
 
@@ -116,15 +119,26 @@ export class Move {
       throw conflict(`its ID belongs to a different scheduler in ${to.name}`);
   }
 
+  async #copyNextJob(scheduler: MovingScheduler): Promise<void> {
+    const { key, nextJob, hasEnded } = scheduler;
+    if (!nextJob || (await this.to.coversNextRun?.(scheduler))) return;
+
+    try {
+      await this.#copyJob(nextJob);
+      this.#jobs++;
+    } catch (error) {
+      // The scheduler stays with its job, and must not run on both sides.
+      if (isRefusal(error) && !hasEnded) await this.to.queue.removeJobScheduler(key);
+      throw error;
+    }
+  }
+
   async #moveScheduler(key: string): Promise<void> {
     const scheduler = await this.from.readScheduler(key);
     if (!scheduler) return;
 
     if (!scheduler.hasEnded) await this.#copyScheduler(scheduler);
-    if (scheduler.nextJob && !(await this.to.coversNextRun?.(scheduler))) {
-      await this.#copyJob(scheduler.nextJob);
-      this.#jobs++;
-    }
+    await this.#copyNextJob(scheduler);
     await this.from.queue.removeJobScheduler(key);
     if (scheduler.hasEnded) this.#say(`removed scheduler ${JSON.stringify(key)}, which has ended`);
     else this.#schedulers++;
@@ -136,7 +150,7 @@ export class Move {
       await work;
       return true;
     } catch (error) {
-      if (!(error instanceof MusterError && REFUSAL_CODES.includes(error.code))) throw error;
+      if (!isRefusal(error)) throw error;
       const { message } = error instanceof SubmitError ? error.reason : error;
       this.#reportProblem(`${noun} ${JSON.stringify(id)} stays in ${this.from.name}: ${message}`);
       return false;

@@ -5,7 +5,7 @@ import type { IRedisClient, JobSchedulerJson } from "bullmq";
 import { invalidError } from "../../errors.js";
 import { warnOnce } from "../errors.js";
 import type { MovingJob, MovingScheduler, Page, Side } from "./side.js";
-import { isSameJob, PAGE_BYTES, PAGE_JOBS } from "./side.js";
+import { isSameJob, PAGE_BYTES, PAGE_JOBS, templateDataOf } from "./side.js";
 
 /** "paused" holds the jobs of a queue that BullMQ 5 has paused. */
 const STATES = ["paused", "wait", "prioritized", "delayed"];
@@ -14,6 +14,9 @@ const SCORES_PER_MS = 0x1000;
 /** A longer number is a `jobId`. With such a counter, BullMQ's scripts would round new IDs. */
 const COUNTED_ID = /^[1-9]\d{0,11}$/;
 const COMMAND_TIMEOUT_MS = 30_000;
+const EDITED =
+  "its next job has been promoted or edited; let a Worker on Redis run that job, " +
+  "or upsert the scheduler there again to discard the change";
 
 /** The only key of each script is the prefix of the queue's keys. */
 const SCRIPTS = {
@@ -66,6 +69,12 @@ function normalize(json: string): string | undefined {
 function followsPattern({ pattern, tz, next = 0 }: JobSchedulerJson): boolean {
   if (!pattern || next <= Date.now()) return true; // `immediately` leaves any time in the past
   return defaultRepeatStrategy(next - 1, { pattern, tz }) === next;
+}
+
+/** muster adds a future run from the template at its regular time, and would undo such a change. */
+function isEditedRun(job: MovingJob, scheduler: JobSchedulerJson): boolean {
+  if (Number(scheduler.next) <= Date.now()) return false;
+  return job.delay !== job.opts.delay || job.data !== templateDataOf(scheduler);
 }
 
 export class RedisSide implements Side {
@@ -199,6 +208,7 @@ export class RedisSide implements Side {
       scheduler.obstacle = "its next run does not match its pattern; set TZ as in your application";
     const job = await this.#readJob(`repeat:${key}:${next}`);
     if (job?.dueAt) scheduler.nextJob = job;
+    if (job && isEditedRun(job, scheduler)) scheduler.obstacle = EDITED;
     return scheduler;
   }
 
