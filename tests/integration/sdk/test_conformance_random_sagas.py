@@ -161,8 +161,8 @@ class RandomSagas(RealCase):
                  f"the jobs {jobs} have noted {count} lines, or have ended")
 
     def wait_until_ended(self, job: str, jobs: list[str]) -> None:
-        """The sagas compete for slots and processors, so one of them may have to wait for all the
-        others. This fails when none of them gets any further. A repeated note is no progress."""
+        """Sagas compete for slots and processors, so this job may have to wait for all the others.
+        The wait therefore times out only if no saga writes a note that it has not written yet."""
         def has_ended() -> bool:
             return self.show(job)["state"] in ("completed", "parked")
 
