@@ -13,7 +13,8 @@ shift
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
-cp -R "$here/pyproject.toml" "$here/muster" "$here/../README.md" "$here/../../../LICENSE" "$stage/"
+cp -R "$here/pyproject.toml" "$here/muster" "$here/../../../LICENSE" "$stage/"
+sh "$here/../../package/readme.sh" python >"$stage/README.md"
 cd "$stage"
 sed -i "s/^dynamic = .*/version = \"$version\"\nreadme = \"README.md\"/" pyproject.toml
 if [ -n "${MUSTER_PUBLIC:-}" ]; then

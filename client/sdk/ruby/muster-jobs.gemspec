@@ -15,8 +15,11 @@ Gem::Specification.new do |spec|
     spec.homepage = spec.metadata["source_code_uri"] = ENV.fetch("MUSTER_REPOSITORY")
   end
 
-  # pack.sh adds the license, and for the gem of a platform the programs.
-  spec.files = Dir.glob(["{exe,lib,sig,programs}/**/*", "LICENSE"], base: __dir__)
+  # pack.sh adds the description, the README and the license, and for the gem of a platform the
+  # programs.
+  description = "#{__dir__}/description.rdoc"
+  spec.description = File.read(description) if File.exist?(description)
+  spec.files = Dir.glob(["{exe,lib,sig,programs}/**/*", "LICENSE", "README.md"], base: __dir__)
                   .select { File.file?(File.join(__dir__, _1)) }
   platform = "#{__dir__}/programs/platform"
   spec.platform = "#{File.read(platform).split.first}-linux" if File.exist?(platform)

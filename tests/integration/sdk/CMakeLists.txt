@@ -27,7 +27,7 @@ muster_integration(released_frameworks.Bullmq released_frameworks.BullmqOfSixth
                    released_frameworks.Sidekiq released_frameworks.SidekiqOfSixth)
 muster_integration(released_no_room released_spool)
 muster_integration(conformance_spool_expiry moving_bulk)
-muster_integration(conformance_answers conformance_spool_stuck sdk_refusals)
+muster_integration(conformance_answers conformance_spool_stuck package_readmes sdk_refusals)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
 muster_integration(failures.ActiveJob failures.Bullmq failures.Celery failures.Django
                    failures.OlderCelery failures.Page failures.Python failures.Ruby failures.Sidekiq

@@ -14,7 +14,8 @@ trap 'rm -rf "$stage"' EXIT
 
 # pack_tarball library|programs BUNDLE...: what is in $stage/package
 pack_tarball() {
-    cp "$scripts/../../../../LICENSE" "$scripts/../../README.md" "$stage/package/"
+    cp "$scripts/../../../../LICENSE" "$stage/package/"
+    sh "$scripts/../../../package/readme.sh" typescript >"$stage/package/README.md"
     name=$(node "$scripts/manifest.js" "$stage/package" "$version" "$@")
     # Several times faster than `npm pack`. Like that, it lists only files, and no folders.
     (cd "$stage" && find package -type f | LC_ALL=C sort |
