@@ -72,7 +72,7 @@ step_draft() {
             gh release create "$tag" --draft --verify-tag -F -
         ;;
     esac
-    gh release upload "$tag" --clobber SHA256SUMS muster-*.tar* muster-*.tgz muster-*.gem ./*.whl
+    awk '{ print $2 }' SHA256SUMS | xargs gh release upload "$tag" --clobber SHA256SUMS
 }
 
 # The programs go first, so that the library never depends on something that is not there.

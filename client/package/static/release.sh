@@ -1,6 +1,7 @@
 #!/bin/sh
 # The work of ./run release: static programs for each architecture, and their packages in
-# FOLDER/packages. zig, the libraries and their sources stay in a cache that all clones share.
+# FOLDER/packages, along with the Debian packages from FOLDER/debian. zig, the libraries and their
+# sources stay in a cache that all clones share.
 # usage: release.sh FOLDER
 set -eu
 here=$(dirname "$0")
@@ -68,6 +69,7 @@ build_all_architectures
 
 say "packing"
 sh "$here/../pack.sh" --public "$packages" "$folder"/*/static-bundle
+cp "$folder"/debian/*.deb "$packages/"
 # The licenses of libzmq and libmicrohttpd ask that the sources and recipes go with the programs.
 tar --sort=name --owner=0 --group=0 --transform 's,^current,debian,' \
     -cf "$packages/muster-$(sh "$here/../version.sh")-library-sources.tar" \

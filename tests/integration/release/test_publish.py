@@ -19,7 +19,8 @@ case "${0##*/} $1 $2" in
     if has release; then echo false; else echo true; fi ;;
 "gh release download") cat "$UPLOADS.sums" ;;
 "gh release create") cat >"$UPLOADS.notes" && add draft ;;
-"gh release upload") ! has release && shift 4 && ls "$@" >/dev/null && cp "$1" "$UPLOADS.sums" ;;
+"gh release upload") ! has release && shift 4 && ls "$@" >"$UPLOADS.assets" &&
+    cp "$1" "$UPLOADS.sums" ;;
 "gh release edit") add release ;;
 "npm view"*) has "./${2%@*}-${2#*@}.tgz" && echo "${2#*@}" ;;
 "npm publish"* | "gem push"*) add "$2" ;;
@@ -34,6 +35,8 @@ FILES = [name.replace("V", VERSION) for name in (
     "./muster-jobs-linux-arm64-V.tgz", "./muster-jobs-linux-x64-V.tgz", "./muster-jobs-V.tgz",
     "./muster_jobs-V-py3-none-manylinux_2_17_x86_64.whl", "./muster_jobs-V-py3-none-any.whl",
     "muster-jobs-V-aarch64-linux.gem", "muster-jobs-V-x86_64-linux.gem", "muster-jobs-V.gem")]
+ONLY_ATTACHED = [f"muster-{VERSION}-linux-x86_64.tar.gz", f"musterd_{VERSION}-1+2_amd64.deb",
+                 f"libmuster0_{VERSION}-1+2_amd64.deb"]
 MANIFEST = '{"repository": {"url": "git+https://git.test/muster.git"}}'
 EVERYTHING = ["draft", *FILES, "image:latest", f"image:{VERSION}", "release"]
 
@@ -56,7 +59,7 @@ class Publish(unittest.TestCase):
             git -c user.name=a -c user.email=a@a.test -c commit.gpgsign=false commit -q \\
                 --allow-empty -m release
             git tag v{VERSION}
-            touch {" ".join(FILES)} muster-{VERSION}-linux-x86_64.tar.gz""")
+            touch {" ".join(FILES + ONLY_ATTACHED)}""")
         self.make_fake_packages(MANIFEST)
 
     def sh(self, script):
@@ -66,7 +69,7 @@ class Publish(unittest.TestCase):
         self.sh(f"""
             mkdir -p package && echo '{manifest}' >package/package.json
             tar -czf muster-jobs-{VERSION}.tgz package
-            sha256sum muster* >SHA256SUMS
+            sha256sum *muster* >SHA256SUMS
             for target in x86_64 aarch64 alpine; do cp SHA256SUMS passed-$target; done
             touch image-x86_64.tar image-aarch64.tar""")
 
@@ -97,6 +100,13 @@ class Publish(unittest.TestCase):
                          section.split("\n## ")[0].strip())
         self.assertIn(f"](https://git.test/muster/blob/v{VERSION}/docs/", notes)
         self.assertNotRegex(notes, r"(?m)^## |\]\(docs")
+
+    def test_every_package_is_attached_with_its_checksum(self):
+        self.assertEqual(self.publish().returncode, 0)
+        packages = [name.removeprefix("./") for name in FILES + ONLY_ATTACHED]
+        self.assertCountEqual((self.top / "uploads.assets").read_text().split(),
+                              ["SHA256SUMS", *packages])
+        self.assertCountEqual((self.top / "uploads.sums").read_text().split()[1::2], packages)
 
     def test_a_second_run_goes_on_where_the_first_failed(self):
         for count, failing in enumerate(EVERYTHING):
