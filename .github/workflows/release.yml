@@ -1,33 +1,46 @@
 # Publishes the version of a tag such as v1.2.3. CONTRIBUTING.md has the steps.
+# A weekly or manual run is a rehearsal: it needs no tag, and publishes nothing.
 name: release
 on:
   push:
     tags: ["v*"]
+  schedule:
+    - cron: "43 4 * * 1"
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+    with:
+      full: true
+
   build:
     runs-on: ubuntu-24.04
     container: debian:12
     timeout-minutes: 90
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 22
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - run: git config --global safe.directory "$PWD"
+      - name: Check the tag
+        if: github.event_name == 'push'
+        run: sh client/package/publish.sh . check_tag
       - name: Build the packages
         run: |
-          git config --global safe.directory "$PWD"
-          sh client/package/publish.sh . check_tag
           ./run release
           test ! -e build/release/packages/OUTDATED
         env:
           MUSTER_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
-      - uses: actions/upload-artifact@v4
+          DEBFULLNAME: ${{ vars.DEBFULLNAME }}
+          DEBEMAIL: ${{ vars.DEBEMAIL }}
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: build/release/packages
@@ -43,8 +56,8 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: packages
           path: packages
@@ -59,7 +72,7 @@ jobs:
             --provenance=false -t muster .
           docker run --rm muster muster --version
           docker save --output packages/image-${{ matrix.target }}.tar muster
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: gate-${{ matrix.target }}
           path: |
@@ -67,7 +80,8 @@ jobs:
             packages/image-*
 
   publish:
-    needs: gate
+    if: github.event_name == 'push'
+    needs: [test, gate]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
@@ -76,16 +90,16 @@ jobs:
       packages: write # the image
       id-token: write # trusted publishing
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           path: packages
           merge-multiple: true
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24 # its npm has trusted publishing
           registry-url: https://registry.npmjs.org
-      - uses: rubygems/configure-rubygems-credentials@v1.0.0
+      - uses: rubygems/configure-rubygems-credentials@v2.1.0
       - run: pipx install 'twine>=6.1'
       - name: Publish
         run: |

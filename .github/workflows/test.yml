@@ -1,4 +1,4 @@
-# Runs `.ci/run` for each change, and `.ci/run all` every night or on request.
+# Runs `.ci/run` for each change, and `.ci/run all` every night, on request and for a release.
 name: test
 on:
   push:
@@ -7,6 +7,11 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+  workflow_call:
+    inputs:
+      full:
+        type: boolean
+        required: true
 permissions:
   contents: read
 jobs:
@@ -14,12 +19,12 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     env:
-      SUITE: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+      SUITE: ${{ (inputs.full || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # the tests build the released commits
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
           init-shell: none
