@@ -125,7 +125,8 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${PROJECT_SOURCE_DIR}/compose DESTI
         PATTERN "*.log" EXCLUDE
         REGEX "/examples/.*\\.(js|py|rb|sh)$"
         PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
-install(FILES ${PROJECT_SOURCE_DIR}/proto/PROTOCOL.md DESTINATION ${pages}/proto COMPONENT muster)
+install(FILES ${PROJECT_SOURCE_DIR}/proto/PROTOCOL.md ${PROJECT_SOURCE_DIR}/proto/CHANNEL.md
+        DESTINATION ${pages}/proto COMPONENT muster)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/proto/vectors DESTINATION ${pages}/proto COMPONENT muster)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/producer
                   ${PROJECT_SOURCE_DIR}/docs/examples/file-facts

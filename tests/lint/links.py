@@ -8,7 +8,8 @@ from sources import Finding
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 FENCE = re.compile(r"^```.*?^```$", re.M | re.S)
 # The files that client/package/debian.cmake installs.
-INSTALLED = re.compile(r"(README|CHANGELOG)\.md$|LICENSE$|docs/|compose/|proto/(PROTOCOL|vectors)")
+INSTALLED = re.compile(r"(README|CHANGELOG)\.md$|LICENSE$|docs/|compose/|"
+                       r"proto/(PROTOCOL|CHANNEL|vectors)")
 
 
 def strip_code(text):

@@ -1,5 +1,5 @@
 /* app.h: the pool of --app: processes that run many jobs at once, each over a channel of JSON lines
- * (docs/channel.md). Everything happens in the worker's I/O thread, and nothing blocks. */
+ * (proto/CHANNEL.md). Everything happens in the worker's I/O thread, and nothing blocks. */
 #ifndef WORKER_APP_APP_H
 #define WORKER_APP_APP_H
 

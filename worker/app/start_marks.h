@@ -1,7 +1,7 @@
 /* start_marks.h: the file through which a process and the worker agree on whether a job starts or
  * is withdrawn, even while the process is blocked. Each job has a cell in it. Each side first
  * writes its own part of the cell and then reads the other's, so at least one sees the other. See
- * "Withdrawing jobs from a blocked process" in docs/channel.md. */
+ * "Withdrawing jobs from a blocked process" in proto/CHANNEL.md. */
 #ifndef WORKER_APP_START_MARKS_H
 #define WORKER_APP_START_MARKS_H
 

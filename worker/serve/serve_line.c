@@ -130,7 +130,7 @@ int serve_line_job(muster_run_t *run, struct buf *out)
 struct complaint {
     char *text;
     size_t size;
-    bool channel; /* the rules are those of docs/channel.md */
+    bool channel; /* the rules are those of proto/CHANNEL.md */
 };
 
 static int complain(const struct complaint *c, const char *what)

@@ -1,5 +1,5 @@
 /* imports.h: the files that an application says it has loaded, wherever they are. It appends their
- * paths to the file that MUSTER_DEV_SOURCES names (docs/channel.md). */
+ * paths to the file that MUSTER_DEV_SOURCES names (proto/CHANNEL.md). */
 #ifndef CLIENT_CLI_UP_IMPORTS_H
 #define CLIENT_CLI_UP_IMPORTS_H
 

@@ -15,7 +15,7 @@ from lib.pages import Reader, matches_page
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 PAGES = ("docs/tutorial.md", "docs/exec.md", "docs/scheduler.md", "docs/security.md",
-         "docs/operations.md", "docs/http.md", "docs/web.md", "docs/channel.md", "docs/limits.md",
+         "docs/operations.md", "docs/http.md", "docs/web.md", "proto/CHANNEL.md", "docs/limits.md",
          "docs/batches.md", "docs/import.md", "docs/install.md", "docs/scaling.md",
          "docs/retries.md", "docs/progress.md", "docs/backups.md", "docs/troubleshooting.md",
          "docs/pipeline.md", "docs/man/muster.1.md", "docs/man/muster-worker.1.md",

@@ -1,4 +1,4 @@
-"""The connection to muster-worker: lines of JSON on a socket. See docs/channel.md."""
+"""The connection to muster-worker: lines of JSON on a socket. See proto/CHANNEL.md."""
 import json
 import os
 import socket

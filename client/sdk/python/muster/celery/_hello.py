@@ -1,4 +1,4 @@
-"""The hello, in which a Celery worker tells muster what it runs. See docs/channel.md."""
+"""The hello, in which a Celery worker tells muster what it runs. See proto/CHANNEL.md."""
 import os
 from typing import Any
 

@@ -4,7 +4,7 @@ require "socket"
 require_relative "fair_lock"
 
 module Muster
-  # The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
+  # The connection to muster-worker: lines of JSON on a socket. See proto/CHANNEL.md.
   # @api private
   class Channel
     def initialize(hello)

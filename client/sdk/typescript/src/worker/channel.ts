@@ -1,4 +1,4 @@
-// The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
+// The connection to muster-worker: lines of JSON on a socket. See proto/CHANNEL.md.
 import { closeSync, fstatSync } from "node:fs";
 import net from "node:net";
 import { invalidError } from "../errors.js";

@@ -1,5 +1,5 @@
 // The file that lets the worker take back the jobs that a blocked process has not started. See
-// "Withdrawing jobs from a blocked process" in docs/channel.md.
+// "Withdrawing jobs from a blocked process" in proto/CHANNEL.md.
 import { randomBytes } from "node:crypto";
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
 // muster-worker as a child of the application. See "A worker inside the application" in
-// docs/channel.md.
+// proto/CHANNEL.md.
 import { spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { MusterError } from "../../errors.js";
