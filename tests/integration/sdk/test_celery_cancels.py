@@ -41,8 +41,8 @@ class CancelCase(CeleryCase):
 class Flood(CancelCase):
     def setUp(self) -> None:
         super().setUp()
-        cancel, self.slow_down, self.drop = code_blocks(
-            "troubleshooting.md", "A queue is flooded with unwanted jobs")
+        [cancel] = code_blocks("troubleshooting.md", "A queue is flooded with unwanted jobs")
+        self.slow_down, self.drop = code_blocks("moving/celery.md", "Cancelling many tasks")
         self.muster("limit", "set", "--queue=mail", "--rate=2/s")
         self.run_python(SEND_CHORD.format(to="customers.csv", countdown=None))
         # One submit is much cheaper than sending the flood through Celery.
