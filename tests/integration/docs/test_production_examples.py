@@ -27,7 +27,9 @@ def examples(pattern: str) -> list[tuple[str, str]]:
 
 class Examples(unittest.TestCase):
     def test_alert_rules_are_complete_or_link_to_the_complete_ones(self) -> None:
-        required = set(re.findall(f"`({EVENT})`", CHECKLIST))
+        self.assertIn("(alerts.md#recommended-rules)", CHECKLIST)
+        recommended = TEXTS["docs/alerts.md"].split("\n## Recommended rules\n")[1]
+        required = set(re.findall(f"on: ({EVENT})", FENCED.search(recommended)[2]))
         self.assertIn("broker.unhealthy", required)
         for name, code in examples(f"on: {EVENT}"):
             is_excerpt = "#recommended-rules" in TEXTS[name] and "on: broker." not in code
