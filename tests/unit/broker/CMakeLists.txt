@@ -11,7 +11,7 @@ muster_unit(
   core/schedules/schedules)
 
 # The store's contract tests run on each engine.
-add_library(store_fixture STATIC store/fixture.c store/pg_server.c store/schedules.c)
+add_library(store_fixture STATIC store/fixture.c store/pg_server.c store/sample.c store/schedules.c)
 target_compile_definitions(store_fixture PUBLIC MUSTER_STORE_PG=$<BOOL:${PQ_FOUND}>
                                          PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_link_libraries(store_fixture PUBLIC store_mem sweep_store muster_core PkgConfig::CMOCKA)
@@ -19,6 +19,7 @@ muster_unit(
   store_fixture
   store/backup/backup store/backup/damaged_steps store/backup/verify_flow store/batch store/crash
   store/engine/engine store/ops/one_queue
+  store/backup/verify_rows store/salvage/rebuild
   store/flow/gate store/flow/job_batches store/full store/life
   store/lmdb/damage store/lmdb/diskfull store/lmdb/guard store/open store/ops/defaults
   store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain
