@@ -1,6 +1,6 @@
-/* test_failures.c: starting, backing up, restoring, compacting and moving, while each call of the
- * system, of LMDB and for memory, and each SQL statement, fails in turn. A success must be
- * complete, and a failure must give a reason and lose no job. */
+/* test_failures.c: starting, backing up, restoring, compacting, salvaging and moving, while each
+ * call of the system, of LMDB and for memory, and each SQL statement, fails in turn. A success must
+ * be complete, and a failure must give a reason and lose no job. */
 #include "tests/unit/broker/store/fixture.h"
 
 #include <errno.h>
@@ -16,6 +16,7 @@
 #include "broker/store/backup/compact.h"
 #include "broker/store/backup/restore.h"
 #include "broker/store/engine/files.h"
+#include "broker/store/salvage/salvage.h"
 #include "tests/lib/sweep.h"
 #if MUSTER_STORE_PG
 #include "broker/store/pg/local_copy.h"
@@ -164,6 +165,16 @@ static void fail_each_call(struct fixture *fx, int (*work)(struct fixture *),
     }
 }
 
+/* These rounds are slow, so each call only fails alone, never together with all later ones. */
+static void fail_each_call_alone(struct fixture *fx, int (*work)(struct fixture *),
+                                 void (*check)(struct fixture *, int error))
+{
+    reason = EIO;
+    for (struct sweep s = {.new_stacks_only = true}; sweep_next(&s);)
+        if (!s.lasting)
+            run_sweep_round(fx, &s, work, check);
+}
+
 static int set_up(void **state)
 {
     (void)fixture_lmdb(state);
@@ -220,6 +231,52 @@ static void a_failed_first_start_can_be_repeated(void **state)
     fail_each_call(*state, open_and_close_store, check_store_opens_and_remove);
 }
 
+static bool loss_reported;
+
+static void note_loss(void *user, enum note note, const char *line)
+{
+    (void)user;
+    (void)line;
+    loss_reported |= note == NOTE_LOSS;
+}
+
+static int salvage_target(struct fixture *fx)
+{
+    struct salvage x = {.data = target, .now_ms = fx->wall_ms, .on_note = note_loss};
+    loss_reported = false;
+    return salvage_run(&x, why, sizeof why);
+}
+
+static void restore_without_queue_row(struct fixture *fx)
+{
+    struct store *store = NULL;
+    struct store_options options = fx->options;
+    options.directory = target;
+    remove_tree(target);
+    assert_int_equal(restore_backup(fx), 0);
+    assert_int_equal(store_open_lmdb(&store, &options, why, sizeof why), 0);
+    assert_int_equal(engine_begin(store->engine), 0);
+    assert_int_equal(engine_del(store->engine, TABLE_QUEUE, slice_str("q")), 0);
+    assert_int_equal(engine_commit(store->engine), 0);
+    store_close(&store);
+}
+
+/* A page that cannot be read counts as a bad sector, so a salvage may succeed without it. */
+static void check_salvage_whole_after_retry(struct fixture *fx, int error)
+{
+    if (error && salvage_target(fx) != 0)
+        fail_msg("the next salvage: %s", why);
+    assert_true(verifies_with_all_jobs(target) || (!error && loss_reported));
+    assert_int_equal(file_find(target, "damaged-1", why, sizeof why), 0);
+    restore_without_queue_row(fx);
+}
+
+static void a_failed_salvage_can_be_repeated(void **state)
+{
+    restore_without_queue_row(*state);
+    fail_each_call_alone(*state, salvage_target, check_salvage_whole_after_retry);
+}
+
 #if MUSTER_STORE_PG
 SWEEP_WRAP(int, PQsendQuery, (PGconn * c, const char *sql), (c, sql), true, 0)
 SWEEP_WRAP(int, PQsendQueryParams,
@@ -265,16 +322,6 @@ static void check_export_whole_after_retry(struct fixture *fx, int error)
     if (error && file_find(target, DATA_FILE, why, sizeof why) && export_shard_from_pg(fx) != 0)
         fail_msg("the next move: %s", why);
     check_and_remove_copy(fx, 0);
-}
-
-/* These rounds are slow, so each call only fails alone, never together with all later ones. */
-static void fail_each_call_alone(struct fixture *fx, int (*work)(struct fixture *),
-                                 void (*check)(struct fixture *, int error))
-{
-    reason = EIO;
-    for (struct sweep s = {.new_stacks_only = true}; sweep_next(&s);)
-        if (!s.lasting)
-            run_sweep_round(fx, &s, work, check);
 }
 
 static void a_failed_move_to_or_from_pg_can_be_repeated(void **state)
@@ -386,6 +433,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_failed_first_start_can_be_repeated, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_partial_backup_is_not_opened_whichever_call_fails, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_failed_salvage_can_be_repeated, set_up, tear_down),
 #if MUSTER_STORE_PG
         NEEDS_PG(a_failed_move_to_or_from_pg_can_be_repeated, set_up, tear_down),
         NEEDS_PG(a_copy_that_is_ahead_is_never_lost, set_up, tear_down),
