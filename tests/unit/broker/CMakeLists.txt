@@ -19,7 +19,7 @@ muster_unit(
   store_fixture
   store/backup/backup store/backup/damaged_steps store/backup/verify_flow store/batch store/crash
   store/engine/engine store/ops/one_queue
-  store/backup/verify_rows store/salvage/rebuild
+  store/backup/verify_rows store/flow/batch_access store/ops/lookup store/salvage/rebuild
   store/flow/gate store/flow/job_batches store/full store/life
   store/lmdb/damage store/lmdb/diskfull store/lmdb/guard store/open store/ops/defaults
   store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain
