@@ -25,7 +25,7 @@ run_ctest() {
         --output-junit "$here/$report" --test-output-size-passed 10000000 \
         --test-output-size-failed 10000000 "$@" 2>&1 | tee "$folder/test.log"
     grep -q '^[0-9]*% tests passed' "$folder/test.log" ||
-        die "ctest matched no test, or did not finish; only ./run test all has every test"
+        die "ctest matched no tests or did not finish; only ./run test all includes every test"
 }
 
 summarize() {
@@ -60,8 +60,8 @@ run_short_suite() {
     run_ctest build/quick -L '^(unit|core|short)$' "$@"
     cat <<'END'
 
-Left out: sanitizers, lint, PostgreSQL, the page in a browser, alerts, Rails,
-Django, Next.js, earlier releases, packages, several hosts, Docker, power cuts,
+Not run: sanitizers, lint, PostgreSQL, the web page in a browser, alerts, Rails,
+Django, Next.js, earlier releases, packages, multiple hosts, Docker, power cuts,
 and the rarer cases of each subject. `./run test all` runs those too.
 END
     summarize
@@ -99,13 +99,13 @@ build_thread_tests() {
 run_thread_tests() {
     if ! echo 'int main(void) { return 0; }' |
         gcc -fsanitize=thread -x c -o build/tsan_probe - 2>/dev/null; then
-        no_tsan='gcc -fsanitize=thread does not link here'
+        no_tsan='gcc -fsanitize=thread fails to link on this system'
         return
     fi
     # It needs its shadow memory at fixed places: some kernels put programs there at random.
     build/tsan_probe 2>/dev/null || fixed_addresses='setarch -R'
     if ! ${fixed_addresses:-} build/tsan_probe 2>/dev/null; then
-        no_tsan='its programs do not start here; on the host, sysctl vm.mmap_rnd_bits=28 helps'
+        no_tsan='instrumented programs fail to start; try sysctl vm.mmap_rnd_bits=28 on the host'
         return
     fi
     build_thread_tests
@@ -186,7 +186,7 @@ run_tests() {
     *)
         case " $SUBJECTS " in
         *" $1 "*) run_subject "$@" ;;
-        *) die "no such subject: $1; there are: quick ci all $SUBJECTS" ;;
+        *) die "unknown subject: $1; choose from: quick ci all $SUBJECTS" ;;
         esac
         ;;
     esac

@@ -93,7 +93,7 @@ class Npm(Scripts):
         self.fake("bin/timeout", f'shift 3; exec {shutil.which("timeout")} 0.1 "$@"')
         output, calls = self.run_script("./run", "test")
         self.assertRegex(calls, "timeout .* 60 npm ci")
-        self.assertRegex(output, "(?s)timed out: what needs its tools is skipped.*1 passed")
+        self.assertRegex(output, "(?s)timed out; skipping steps that need its tools.*1 passed")
         self.assertFalse((self.top / SDK / "node_modules").exists())
 
 
