@@ -86,7 +86,7 @@ static int take_queue(struct config *c, const char *value, char *why, size_t why
     if (split_weight(value, &len, &weight))
         return refuse(why, why_size, value, "the weight must be a number from 1 to 1000000");
     if (!name_valid(slice_of(value, len)))
-        return refuse(why, why_size, value, "a name is " NAME_RULE);
+        return refuse(why, why_size, value, "a name must be " NAME_RULE);
     if (queue_list_index_of(l, slice_of(value, len)) < l->count)
         return refuse(why, why_size, value, "the queue is listed twice");
     if (!(name = strndup(value, len)))
@@ -105,13 +105,13 @@ static const char *add_queue_slots(struct queue_list *l, char *pair)
     char *equals = strchr(pair, '='), *end;
 
     if (!equals)
-        return "this is not QUEUE=N, for instance video=1,mail=5";
+        return "expected QUEUE=N, such as video=1,mail=5";
     *equals = 0;
     long slots = strtol(equals + 1, &end, 10);
     if (!name_valid(slice_str(pair)))
-        return "a name is " NAME_RULE;
+        return "a name must be " NAME_RULE;
     if (*end || slots < 1 || slots > SLOTS_MAX)
-        return "a queue's slots are a number from 1 to 65536";
+        return "the number of slots must be from 1 to 65536";
     if (queue_list_index_of(l, slice_str(pair)) < l->count)
         return "a queue is listed twice";
     return queue_list_put(l, slice_str(pair), (uint32_t)slots) ? NULL : TOO_MANY_QUEUES;
@@ -141,14 +141,14 @@ static int take_command(struct config *c, bool serve, const char *value, char *w
 
     if (!equals)
         return refuse(why, why_size, value,
-                      "this is not KIND=COMMAND, for instance email.send=./send-mail");
+                      "expected KIND=COMMAND, such as email.send=./send-mail");
     struct slice kind = slice_of(value, (size_t)(equals - value));
     if (!slice_is(kind, "*") && !name_valid(kind))
-        wrong = "the kind before = must be a name, or * for all others";
+        wrong = "KIND must be a valid name, or * for all other kinds";
     else if (!equals[1 + strspn(equals + 1, " \t\r\n")])
         wrong = "the command is empty";
     else if (c->exec_count == KINDS_PER_WORKER)
-        wrong = "a worker handles 1024 kinds at most";
+        wrong = "a worker can handle at most 1024 kinds";
     for (size_t i = 0; i < c->exec_count; i++)
         if (slice_is(kind, c->execs[i].kind))
             wrong = "the kind already has a command";

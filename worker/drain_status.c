@@ -28,8 +28,9 @@ static void describe_pending_work(struct buf *text, const struct worker_wait *wa
     if (wait->jobs)
         (void)buf_printf(text, "%s)", wait->kind_count == WAIT_KINDS ? " ..." : "");
     if (wait->results)
-        (void)buf_printf(text, "%sa broker to take %u result%s", wait->jobs ? " and for " : "",
-                         wait->results, wait->results == 1 ? "" : "s");
+        (void)buf_printf(text, "%sa broker to acknowledge %u result%s",
+                         wait->jobs ? " and for " : "", wait->results,
+                         wait->results == 1 ? "" : "s");
 }
 
 /* After Ctrl-C, explains why the program is still running. */
@@ -42,16 +43,17 @@ static void log_drain_wait_status(const struct worker_wait *wait, const char *si
     buf_init(&text, 2048);
     duration_format(wait->left_ms, most);
     if (!wait->left_ms)
-        (void)buf_printf(&text, "time is up; no longer waiting for ");
+        (void)buf_printf(&text, "drain timeout expired; no longer waiting for ");
     else if (logged_ms)
-        (void)buf_printf(&text, "still waiting, until %s, for ", until);
+        (void)buf_printf(&text, "still waiting (until %s) for ", until);
     else
-        (void)buf_printf(&text, "waiting up to %s, until %s, for ", most, until);
+        (void)buf_printf(&text, "waiting up to %s (until %s) for ", most, until);
     describe_pending_work(&text, wait);
     if (!wait->left_ms)
-        (void)buf_printf(&text, "; unfinished jobs run again later");
+        (void)buf_printf(&text, "; unfinished jobs will run again later");
     else if (!logged_ms)
-        (void)buf_printf(&text, "; %s stops at once; unfinished jobs run again later", signal);
+        (void)buf_printf(&text, "; to stop immediately, %s; unfinished jobs will run again later",
+                         signal);
     (void)buf_append(&text, "", 1);
     log_out_line("info", (const char *)text.data);
     buf_fini(&text);
@@ -94,5 +96,5 @@ void drain_status_extend_for_stop_hooks(uint64_t stop_ms)
 void drain_status_log_end(void)
 {
     if (logged_ms)
-        log_out_line("info", "no job is running any more, and every result is acknowledged");
+        log_out_line("info", "no jobs are left running, and all results have been acknowledged");
 }

@@ -89,11 +89,11 @@ void handlers_reload(const struct handlers *h, const struct command_host *host)
 {
     if (h->pool)
         serve_pool_reload(h->pool);
-    host->on_log(host->user, false,
-                 h->pool
-                     ? "SIGHUP: replacing the processes of `serve`, each when its job has ended "
-                       "or saved a checkpoint"
-                     : "SIGHUP: nothing to replace, since `exec` starts its command for each job");
+    host->on_log(
+        host->user, false,
+        h->pool ? "SIGHUP: replacing each `serve` process once its job has finished or saved a "
+                  "checkpoint"
+                : "SIGHUP: nothing to reload, because `exec` starts a new process for each job");
 }
 
 void handlers_fini(struct handlers *h, uint32_t grace_ms)

@@ -70,10 +70,11 @@ static void on_ready(void *user, const char *name, const char *session, uint32_t
 
 static void on_drain(void *user, const struct worker_wait *wait)
 {
-    const char *after_sigterm = signals_are_following_app() ? "SIGINT" : "SIGTERM again";
+    const char *after_sigterm = signals_are_following_app() ? "send SIGINT" : "send SIGTERM again";
 
     (void)user;
-    drain_status_report(wait, atomic_load(&last_signal) == SIGINT ? "Ctrl-C again" : after_sigterm);
+    drain_status_report(wait,
+                        atomic_load(&last_signal) == SIGINT ? "press Ctrl-C again" : after_sigterm);
 }
 
 /* The first signal lets handlers finish, the second does not. */

@@ -16,12 +16,12 @@
 static const char about[] =
     "Runs jobs from a muster broker using local commands.\v"
     "For each job, the worker runs COMMAND with /bin/sh. The command reads the job's args as JSON "
-    "from standard input, and its output is the result. Args that are one string or number, such "
-    "as a file name, are also in MUSTER_ARG. MUSTER_JOB_ID, MUSTER_KIND, MUSTER_QUEUE, "
-    "MUSTER_ATTEMPT, MUSTER_RUN_TIMEOUT_MS and MUSTER_TOKEN are set, as are MUSTER_META, "
-    "MUSTER_SCHEDULE and MUSTER_NOMINAL_TIME where they apply. The worker's own MUSTER_TOKEN is "
-    "passed as MUSTER_API_TOKEN. Exit status 0 completes the job, 75 runs it again later, and 65 "
-    "or 78 parks it. Any other status is a failure, and the job is retried.\n"
+    "from standard input, and its output is the result. If the args are a single string or number, "
+    "such as a file name, they are also passed in MUSTER_ARG. MUSTER_JOB_ID, MUSTER_KIND, "
+    "MUSTER_QUEUE, MUSTER_ATTEMPT, MUSTER_RUN_TIMEOUT_MS and MUSTER_TOKEN are set, as are "
+    "MUSTER_META, MUSTER_SCHEDULE and MUSTER_NOMINAL_TIME where applicable. The worker's own "
+    "MUSTER_TOKEN is passed as MUSTER_API_TOKEN. Exit status 0 completes the job, 75 runs it again "
+    "later, and 65 or 78 parks it. Any other status is a failure, and the job is retried.\n"
     "With --serve, the command is started once for each slot and keeps running. It reads one job "
     "per line, {\"id\", \"kind\", \"queue\", \"attempt\", \"token\", \"args\"}, and writes one "
     "response per line, such as {\"id\": ID, \"ok\": RESULT}. See muster-exec(7).\n"
@@ -29,9 +29,9 @@ static const char about[] =
     "TypeScript.\n\n"
     "Example:\n"
     "  muster-worker --queue mail:3 --queue default --exec email.send=./send-mail\n\n"
-    "After SIGTERM, running commands may finish within the drain timeout, and other jobs are "
-    "returned to the broker. A second SIGTERM stops the worker immediately. SIGHUP replaces the "
-    "--app and --serve processes to load new code.\n\n"
+    "After SIGTERM, running commands have until the drain timeout to finish, and all other jobs "
+    "are returned to the broker. A second SIGTERM stops the worker immediately. SIGHUP replaces "
+    "the --app and --serve processes to load new code.\n\n"
     "Exit status: 0 drained, 1 error, 2 usage error.";
 
 static const struct program program = {"muster-worker", about, &config_settings,
@@ -44,15 +44,16 @@ _Noreturn static void complain_of_no_command(const char *file)
 
     if (!file)
         program_exit_usage_error(
-            &program, "nothing to run; set a command for at least one kind of job, such as\n"
+            &program, "nothing to run; set a command for at least one kind of job, for example:\n"
                       "  muster-worker --exec email.send=./send-mail\n"
                       "or --exec '*=COMMAND' for every kind; see muster-worker --help");
     (void)snprintf(
         why, sizeof why,
-        "nothing to run: %s sets no command; add one for at least one kind of job, such as\n"
+        "nothing to run: %s does not define a command; add one for at least one kind of job, for "
+        "example:\n"
         "  exec:\n"
         "    email.send: exec /opt/mail/send\n"
-        "and start the worker again; all keys are the long options of muster-worker --help",
+        "then restart the worker; the keys are the long options listed by muster-worker --help",
         file);
     program_exit_usage_error(&program, why);
 }
@@ -82,19 +83,21 @@ static void check_app(const struct config *c)
     const char *token = getenv(APP_TOKEN_VARIABLE);
 
     if (!!c->exec_count + !!c->app + !!c->app_listen > 1)
-        refuse("a worker has either --app, or --app-listen, or commands of --exec and --serve; "
-               "start a worker for each",
-               "a worker has either a COMMAND (`app`), or `app-listen`, or commands of `exec` and "
-               "`serve`; start a separate muster-worker for the others");
+        refuse("--app, --app-listen and --exec/--serve are mutually exclusive; start a separate "
+               "worker for each",
+               "a COMMAND (`app`), `app-listen` and `exec`/`serve` are mutually exclusive; start a "
+               "separate muster-worker for each");
     if (c->app_fd && (c->exec_count || c->app || c->app_listen || c->processes))
-        refuse("--app-fd serves only the parent process; leave out --app, --app-listen, --exec, "
-               "--serve and --processes",
-               "`app-fd` is only for a worker that a library starts; remove it");
+        refuse("--app-fd serves only the parent process; it cannot be combined with --app, "
+               "--app-listen, --exec, --serve or --processes",
+               "`app-fd` applies only to workers started by a library; remove it");
     if (c->processes && c->exec_count)
-        refuse("--processes is for --app; use --slots with --exec and --serve",
-               "`processes` is for a COMMAND (`app`); use `slots` with `exec` and `serve`");
+        refuse(
+            "--processes applies only to --app; use --slots with --exec and --serve",
+            "`processes` applies only to a COMMAND (`app`); use `slots` with `exec` and `serve`");
     if (c->max_memory && !c->app)
-        refuse("--max-memory is only for --app", "`max-memory` is only for a COMMAND (`app`)");
+        refuse("--max-memory applies only to --app",
+               "`max-memory` applies only to a COMMAND (`app`)");
     if (c->app_listen && (!token || !*token))
         refuse("--app-listen" NEEDS_SECRET, "`app-listen`" NEEDS_SECRET);
 }

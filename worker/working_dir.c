@@ -36,8 +36,9 @@ static void log_unapplied_sections(const struct yaml_tree *tree)
     if (!len)
         return;
     snprintf(text, sizeof text,
-             "a worker does not apply these sections of ./" CONFIG_FILE_NAME ": %s; make sure that "
-             "muster's own service reads the file, as in `muster up --config FILE`",
+             "the worker ignores these sections of ./" CONFIG_FILE_NAME
+             ": %s; make sure that the muster service itself reads the file, for example with "
+             "`muster up --config FILE`",
              names);
     log_out_line("info", text);
 }

@@ -287,7 +287,7 @@ bool channel_read_exit_status(struct app_process *p)
     else if (n == (ssize_t)sizeof p->end)
         snprintf(p->why, sizeof p->why, "could not be created (%s)", strerror(p->end.error));
     else
-        snprintf(p->why, sizeof p->why, "ended because the process that watched it was killed");
+        snprintf(p->why, sizeof p->why, "ended because the process supervising it was killed");
     return true;
 }
 

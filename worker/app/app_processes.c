@@ -269,7 +269,7 @@ static void on_drain_request(struct app_process *p)
         a->offer.stage = OFFER_DRAINING;
     else
         command_log(&a->command, false,
-                    ": a process has stopped accepting jobs, for example after SIGTERM");
+                    ": a process has stopped accepting jobs, possibly because it received SIGTERM");
     if (!p->had_job)
         delay_next_start(a, RESTART_US);
     process_retire(p);
@@ -438,7 +438,7 @@ static void retire_if_over_memory(struct app_process *p)
         return;
     size_format(most, limit, sizeof limit);
     command_log(&p->app->command, false,
-                ": replacing a process that uses %llu MiB, more than --max-memory %s",
+                ": replacing a process that uses %llu MiB, which exceeds --max-memory %s",
                 (unsigned long long)(used >> 20), limit);
     process_retire(p);
 }

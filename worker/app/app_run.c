@@ -21,8 +21,9 @@
 #define DRAIN_CLEANUP_US SECOND_US
 #define OTHERS_NAMED     3u
 #define OTHERS_BYTES     640u
-#define RESULT_WAS_CUT   "muster: the result was cut, since it exceeds the broker's max-payload\n"
-#define KEEP_BYTES       262144u
+#define RESULT_WAS_CUT                                                                             \
+    "muster: the result was truncated because it exceeds the broker's max-payload\n"
+#define KEEP_BYTES 262144u
 
 /* Lets the muster_run_* functions refer to this job, until run_leave(). */
 static muster_run_t *set_current_run(const struct app_run *r)
@@ -198,7 +199,7 @@ void run_start(struct app_run *r, struct app_process *p)
         err = token_add_cell_to_line(r, p);
     remove_from_waiting(a, r);
     if (err == MUSTER_EPROTO)
-        muster_run_fail(run, "invalid_args", "the args could not be written as JSON", 0);
+        muster_run_fail(run, "invalid_args", "the args could not be encoded as JSON", 0);
     if (err || idmap_put(&a->runs, key, r)) {
         p->out.len = before;
         p->out.error = 0;
@@ -319,7 +320,7 @@ static void interrupt_stuck_process(const struct app_run *r)
         return;
     }
     job_id_format(r->job->id, id);
-    snprintf(p->why, sizeof p->why, "was %s because job %s (%.*s) did not stop when it was told to",
+    snprintf(p->why, sizeof p->why, "was %s because job %s (%.*s) did not stop when requested",
              p->control < 0 ? "disconnected" : "killed", id, SLICE_FMT(r->job->lane->kind));
     p->stage = APP_INTERRUPTED;
     p->cause = CAUSE_STUCK;
@@ -529,10 +530,10 @@ static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run,
     char text[APP_WHY_BYTES + 80];
 
     /* A runtime reports its crash on standard error, which is not part of any job's log. */
-    snprintf(text, sizeof text, "its process %s%s", p->why,
+    snprintf(text, sizeof text, "the job's process %s%s", p->why,
              p->has_status ? "; check the worker's output for the cause" : "");
     if (stuck && stop != STOP_NONE)
-        snprintf(text, sizeof text, "it did not stop when it was told to, so its process was %s",
+        snprintf(text, sizeof text, "the job did not stop when requested, so its process was %s",
                  p->app->options.command ? "killed" : "disconnected");
     if (exec_outcome_if_stopped(run, stop, "", text))
         return;

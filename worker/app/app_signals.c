@@ -53,10 +53,11 @@ static void tell_process_to_quiet(struct app_process *p)
         return;
     p->quiet = true;
     (void)buf_printf(&p->out, "{\"signal\":\"TSTP\"}\n");
-    command_log(&p->app->command, false,
-                ": process %ld is quiet after SIGTSTP, and gets no more jobs; send the worker "
-                "SIGTERM to stop it or, unless it runs in a terminal, SIGHUP to take jobs again",
-                (long)p->pid);
+    command_log(
+        &p->app->command, false,
+        ": process %ld is quiet after SIGTSTP and gets no more jobs; send SIGTERM to stop the "
+        "worker, or SIGHUP to resume taking jobs (unless the worker runs in a terminal)",
+        (long)p->pid);
 }
 
 void quiet_begin(struct app *a, enum app_quiet cause)

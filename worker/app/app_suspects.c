@@ -111,7 +111,7 @@ static void reduce_room_after_kill(const struct app_process *p)
     a->room = shows_lack_of_room(p) ? ROOM_FOR_NONE : ROOM_FOR_ONE;
     if (a->room == ROOM_FOR_NONE)
         command_log(&a->command, true,
-                    ": there may be no memory for an extra process, so other jobs will "
+                    ": there may not be enough memory for an extra process, so other jobs will "
                     "wait while interrupted ones run; consider raising the memory limit");
 }
 

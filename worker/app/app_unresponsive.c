@@ -21,16 +21,17 @@ static void log_change(const struct app_process *p)
         (void)snprintf(name, sizeof name, "process %ld", (long)p->pid);
     if (is_silent_for_too_long(p))
         command_log(&p->app->command, true,
-                    ": %s has not responded for %u s, and gets no more jobs until it does; check "
-                    "whether it is suspended, deadlocked or blocked by a job",
+                    ": %s has not responded for %u s and will get no more jobs until it does; "
+                    "check whether it is suspended, deadlocked or blocked by a job",
                     name, SILENT_S);
     else if (p->unresponsive)
-        command_log(&p->app->command, true,
-                    ": %s has left a job unread for %u s, and gets no more jobs until it reads "
-                    "again; check whether it is suspended, deadlocked or blocked by another job",
-                    name, UNRESPONSIVE_S);
+        command_log(
+            &p->app->command, true,
+            ": %s has left a job unread for %u s and will get no more jobs until it resumes "
+            "reading; check whether it is suspended, deadlocked or blocked by another job",
+            name, UNRESPONSIVE_S);
     else
-        command_log(&p->app->command, false, ": %s is reading its jobs again", name);
+        command_log(&p->app->command, false, ": %s has resumed reading jobs", name);
 }
 
 static void check_process(struct app_process *p)

@@ -16,8 +16,8 @@ void withdraw_on_first_hello(struct app_process *p, const struct app_hello *hell
     why = start_marks_open(&p->marks, p->pid, hello->marks_fd, hello->marks_key);
     if (why)
         command_log(&p->app->command, true,
-                    ": cannot use /proc/%ld/fd/%d (%s); if that process blocks, it also keeps the "
-                    "jobs that it has not started",
+                    ": cannot use /proc/%ld/fd/%d (%s); if that process blocks, its unstarted jobs "
+                    "cannot be reassigned",
                     (long)p->pid, hello->marks_fd, why);
 }
 

@@ -50,7 +50,7 @@ const char *start_marks_open(struct start_marks *m, pid_t pid, int fd, struct sl
     if (is_unlinked_file_with_key(m->fd, key))
         return NULL;
     close_fd(&m->fd);
-    return "it is not an unlinked file that begins with the key";
+    return "expected an unlinked file that begins with the key";
 }
 
 static bool clear_cell(const struct start_marks *m, uint32_t cell)

@@ -187,10 +187,11 @@ static bool json_result(struct slice value, uint64_t total, bool cut, size_t max
         return true;
     }
     if (is_meant_as_json(value) && (cut || valid))
-        snprintf(why, why_size, "as text, since %llu bytes are more than a result may have",
+        snprintf(why, why_size,
+                 "stored as text because the output (%llu bytes) exceeds the maximum result size",
                  (unsigned long long)total);
     else if (is_meant_as_json(value))
-        snprintf(why, why_size, "as text, since it is not valid JSON: %s", fault);
+        snprintf(why, why_size, "stored as text because it is not valid JSON: %s", fault);
     return false;
 }
 
@@ -205,14 +206,13 @@ int capture_result(const struct capture *c, size_t max, struct buf *out, char *w
     if (!value.len && !cut)
         return 0;
     if (other)
-        snprintf(why, why_size, "as text, since the output is %s", other);
+        snprintf(why, why_size, "stored as text because the output is %s", other);
     else if (json_result(value, c->total, cut, max, out, why, why_size))
         return 0;
     if (!*why && !cut && clean_text_size(all) != all.len)
-        snprintf(
-            why, why_size,
-            "as text, with U+FFFD for each byte that is not UTF-8; text in a Windows code page "
-            "is converted by iconv -f WINDOWS-1252 -t UTF-8");
+        snprintf(why, why_size,
+                 "stored as text, with invalid UTF-8 bytes replaced by U+FFFD; to convert text "
+                 "from a Windows code page, use iconv -f WINDOWS-1252 -t UTF-8");
     /* A value can be too large even though its text fits. That text also gets the truncation note,
      * without which `hide` would take it for an ordinary string. */
     cut = cut || out->len > max;

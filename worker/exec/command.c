@@ -72,7 +72,8 @@ void command_log_out_of_resources(struct command *c, const char *why)
 
     if (now >= next && atomic_compare_exchange_strong(&c->no_room_log_ms, &next, now + MINUTE_MS))
         command_log(c, true,
-                    " cannot run more jobs at once now: %s; jobs beyond that go back to the broker",
+                    " cannot run any more concurrent jobs right now: %s; excess jobs are returned "
+                    "to the broker",
                     why);
 }
 
@@ -100,7 +101,7 @@ static void log_failed_attempt(const struct command *c, const struct job *job, b
     job_id_format(job->id, id);
     snprintf(text, sizeof text, "job %s (%.*s) failed, attempt %u: %s%s", id,
              SLICE_FMT(job->lane->kind), job->attempt, why,
-             last ? " (more failures in this minute are only counted)" : "");
+             last ? " (further failures this minute will be counted but not logged)" : "");
     c->host->on_log(c->host->user, true, text);
 }
 

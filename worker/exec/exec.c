@@ -362,7 +362,7 @@ static void no_file(const struct exec *x, int system_error)
     char text[160];
 
     snprintf(text, sizeof text,
-             "its checkpoint, %zu bytes of JSON, could not be written to a file: %s",
+             "could not write the job's checkpoint (%zu bytes of JSON) to a file: %s",
              x->checkpoint.len, strerror(system_error));
     muster_run_fail(x->run, "cannot_start", text, 0);
 }
@@ -373,7 +373,7 @@ static void park_without_arg(muster_run_t *run)
 
     snprintf(text, sizeof text,
              "the command uses $MUSTER_ARG, so the args must be a number or a string of 1 to %d "
-             "bytes without NUL; submit the job again with such args",
+             "bytes with no NUL characters; resubmit the job with valid args",
              JOB_ENV_VALUE_MAX);
     muster_run_park(run, "invalid_args", text);
 }
@@ -392,7 +392,8 @@ static void could_not_start(struct exec *x, int err, int system_error)
     }
 }
 
-#define KILLED_LEFTOVERS "the command exited with 0 but left processes running, which were killed"
+#define KILLED_LEFTOVERS                                                                           \
+    "the command exited with status 0 but left processes running, which were killed"
 
 /* The worker's log names the kind instead of the command, which may contain a password. */
 static void log_killed_leftovers(struct exec *x)
@@ -412,8 +413,8 @@ static void fail_misread_redirection(struct exec *x)
 {
     exit_status_store_in_run(x->run, x->end.status);
     exec_outcome_failed(x->run, &x->output, "needs_bash",
-                        "/bin/sh reads &> as \"run in the background\", so the program was killed "
-                        "before it finished; wrap the command in bash -c '...'");
+                        "/bin/sh interprets &> as \"run in the background\", so the program was "
+                        "killed before it finished; wrap the command in bash -c '...'");
 }
 
 static void conclude(struct exec *x)
@@ -423,7 +424,7 @@ static void conclude(struct exec *x)
         log_killed_leftovers(x);
     if (!x->ended || x->end_unknown)
         exec_outcome_failed(x->run, &x->output, "supervision_lost",
-                            "the process that watched the command was killed");
+                            "the process supervising the command was killed");
     else if (x->end.error)
         could_not_start(x, MUSTER_EIO, x->end.error);
     else if (x->end.killed_leftovers && shell_misreads_redirection(x->command->text))
@@ -480,7 +481,7 @@ void exec_run(muster_run_t *run, void *user)
     x.arg = err ? SLICE_EMPTY : plain_arg(&x);
     if (err) {
         muster_run_fail(run, err == MUSTER_EPROTO ? "invalid_args" : "no_memory",
-                        "the args could not be written as JSON", 0);
+                        "the args could not be encoded as JSON", 0);
     } else if (!x.arg.len && shell_mentions_variable(x.command->text, "MUSTER_ARG")) {
         park_without_arg(run);
     } else if ((err = run_command(&x))) {

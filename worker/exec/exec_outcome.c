@@ -54,7 +54,7 @@ static void describe(int status, const struct capture *log, char *out, size_t ou
         return;
     exit_status_describe(status, words);
     if (signal_has_name(code - 128))
-        snprintf(out, out_size, "%s: one of its processes was probably ended by %s", words,
+        snprintf(out, out_size, "%s: one of its processes was probably killed by %s", words,
                  signal_name(code - 128, name));
     else
         snprintf(out, out_size, "%s", words);
@@ -65,7 +65,7 @@ void exec_tell_near(const muster_run_t *run, const struct command *command, cons
     char id[MUSTER_RUN_ID_BYTES];
 
     if (*why)
-        command_log(command, true, ", job %s: its result was stored as closely as possible: %s",
+        command_log(command, true, ", job %s: the result could not be stored exactly: %s",
                     muster_run_id(run, id), why);
 }
 
@@ -126,8 +126,8 @@ static void timed_out(muster_run_t *run, const char *label, const char *words)
 
     spoken_duration(stalled_ms ? stalled_ms : muster_run_timeout_ms(run), limit);
     snprintf(message, sizeof message, "stopped after %s%s; %s%s", limit,
-             stalled_ms ? " without progress, checkpoint or log" : "",
-             *words ? label : "it had logged nothing", words);
+             stalled_ms ? " with no progress, checkpoint or log output" : "",
+             *words ? label : "the job logged nothing", words);
     run_stopped(run, OUTCOME_TIMEOUT, stalled_ms ? "stalled" : "timeout", message);
 }
 
@@ -139,7 +139,7 @@ bool exec_outcome_if_stopped(muster_run_t *run, enum job_stop stop, const char *
     else if (stop == STOP_CANCEL)
         run_stopped(run, OUTCOME_CANCELLED, "cancelled", words);
     else if (stop != STOP_NONE)
-        run_stopped(run, OUTCOME_RELEASED, "worker_stopped", "its worker was stopped");
+        run_stopped(run, OUTCOME_RELEASED, "worker_stopped", "the worker was stopped");
     return stop != STOP_NONE;
 }
 

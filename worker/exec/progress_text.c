@@ -8,9 +8,9 @@
 
 static const char text_rule[] =
     "report progress as \"progress 420/1000 TEXT\", \"progress 420 TEXT\" or \"progress 42%\"";
-static const char value_rule[] = "progress is {\"done\": 420, \"total\": 1000, \"text\": TEXT}, "
-                                 "where total may be left out, or {\"percent\": 42}";
-static const char no_total[] = "the total must be above 0; leave it out if it is not known";
+static const char value_rule[] = "progress must look like {\"done\": 420, \"total\": 1000, "
+                                 "\"text\": TEXT} (total is optional) or {\"percent\": 42}";
+static const char no_total[] = "the total must be greater than 0; omit it if it is unknown";
 
 static void skip_blanks(struct slice *s)
 {

@@ -12,18 +12,21 @@
 #define EXCERPT_BYTES  80
 
 static const char line_rule[] =
-    "a line on descriptor 3 is \"progress 420/1000 TEXT\", \"progress 42%\", \"checkpoint JSON\", "
-    "\"log TEXT\", \"again DURATION\", \"hold DURATION\", or an object as with --serve";
-static const char other_rule[] = "ignored, because \"id\" is not this job's";
-static const char length_rule[] = "a line on descriptor 3 is shorter than 394,240 bytes";
+    "a line on descriptor 3 must be \"progress 420/1000 TEXT\", \"progress 42%\", \"checkpoint "
+    "JSON\", \"log TEXT\", \"again DURATION\", \"hold DURATION\", or a JSON object in the --serve "
+    "format";
+static const char other_rule[] = "line ignored because its \"id\" does not match this job";
+static const char length_rule[] = "a line on descriptor 3 must be shorter than 394,240 bytes";
 static const char backwards_rule[] = "progress went backwards; the newest value is used anyway";
-static const char checkpoint_rule[] = "a checkpoint must be one JSON value; the previous one stays";
-static const char size_rule[] = "a checkpoint has up to 65,536 bytes; the previous one stays. Keep "
-                                "large data in a file or database, and save its name";
+static const char checkpoint_rule[] =
+    "a checkpoint must be a single JSON value; keeping the previous checkpoint";
+static const char size_rule[] =
+    "a checkpoint must not exceed 65,536 bytes; keeping the previous checkpoint. Store large data "
+    "in a file or database and save a reference to it";
 static const char again_rule[] = "\"again\" needs a duration such as 0s or 90s";
 static const char hold_rule[] =
-    "\"hold\" needs a duration such as 30s, and may end with group, kind or queue";
-static const char memory_rule[] = "out of memory; the previous value stays";
+    "\"hold\" needs a duration such as 30s, optionally followed by group, kind or queue";
+static const char memory_rule[] = "out of memory; keeping the previous value";
 
 void report_lines_init(struct report_lines *lines, muster_run_t *run, struct capture *log)
 {
@@ -56,7 +59,7 @@ static void warn_once_in_job_log(struct report_lines *lines, const char *rule, s
     lines->broken_rules[i] = rule;
     clean_line(slice_of(what.data, what.len < 2 * EXCERPT_BYTES ? what.len : 2 * EXCERPT_BYTES),
                excerpt, sizeof excerpt);
-    if (buf_printf(&lines->warnings, "muster: %s%s%s\n", rule, *excerpt ? "; it was: " : "",
+    if (buf_printf(&lines->warnings, "muster: %s%s%s\n", rule, *excerpt ? "; received: " : "",
                    excerpt))
         return;
     capture_remark(lines->log, i,

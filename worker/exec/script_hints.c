@@ -141,10 +141,9 @@ static bool explain_script_failure(const struct script *s, const char *after_nam
 
     get_interpreter(s, program);
     if (blamed && needs_dot_slash(s, after_name))
-        snprintf(out, out_size, "write ./%s", s->path);
+        snprintf(out, out_size, "use ./%s instead", s->path);
     else if (is_non_shell_without_shebang(s, after_name))
-        snprintf(out, out_size, "%s has no #! line, so the shell took it for a shell script",
-                 s->path);
+        snprintf(out, out_size, "%s has no #! line, so it was run as a shell script", s->path);
     else if (s->utf16_message)
         snprintf(out, out_size, "%s is %s", s->path, s->utf16_message);
     else if (s->has_bom && *program)
@@ -154,8 +153,8 @@ static bool explain_script_failure(const struct script *s, const char *after_nam
                  s->path, s->path);
     else if (s->has_crlf && (ends_with(program, "sh") || ends_with(s->path, ".sh") || blamed))
         snprintf(out, out_size,
-                 "%s has Windows line endings (CR LF); convert it: sed -i 's/\\r$//' %s", s->path,
-                 s->path);
+                 "%s has Windows line endings (CR LF); convert it with sed -i 's/\\r$//' %s",
+                 s->path, s->path);
     else if (blamed && *program && access(program, F_OK))
         snprintf(out, out_size, "%s needs %s, which is not installed", s->path, program);
     else if (blamed && access(s->path, X_OK))

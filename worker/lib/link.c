@@ -117,8 +117,8 @@ static void on_note(void *ctx, bool trouble, const char *text)
     if (!w->on_log)
         return;
     if (!trouble && l->failures > 1)
-        snprintf(line, sizeof line, "connected to %s, after %" PRIu64 " failures", l->conn.endpoint,
-                 l->failures);
+        snprintf(line, sizeof line, "connected to %s after %" PRIu64 " failed attempts",
+                 l->conn.endpoint, l->failures);
     else if (!trouble)
         snprintf(line, sizeof line, "connected to %s", l->conn.endpoint);
     else if (l->core.state == LINK_SERVING)
@@ -212,7 +212,7 @@ static void take_frame(struct link *l, uint64_t now)
     if (err == 0) {
         worker_core_message(&l->core, &m, now);
     } else if (err != MUSTER_EUNKNOWN_TYPE) { /* a newer broker may send unknown types */
-        snprintf(text, sizeof text, "it sent what cannot be read: %s", why);
+        snprintf(text, sizeof text, "received a malformed message: %s", why);
         worker_core_lost(&l->core, text, now);
     }
 }
@@ -242,8 +242,8 @@ bool link_read(struct link *l, uint64_t now)
                 worker_core_receiving(&l->core, now);
             if (inflow_is_overdue(&l->conn.inflow, now))
                 worker_core_lost(&l->core,
-                                 "one message takes too long to arrive; this worker needs a faster "
-                                 "link, or jobs with smaller args",
+                                 "a message is taking too long to arrive; use a faster network "
+                                 "link or smaller job args",
                                  now);
             return false;
         }

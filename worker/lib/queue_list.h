@@ -6,7 +6,7 @@
 #include "proto/base/limits.h"
 #include "proto/base/slice.h"
 
-#define TOO_MANY_QUEUES "a worker serves 256 queues at most"
+#define TOO_MANY_QUEUES "a worker can serve at most 256 queues"
 #define TOO_MANY_SLOTS  "the slots of all queues and processes add up to more than 65536"
 
 struct queue_list {

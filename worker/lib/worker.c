@@ -35,9 +35,9 @@ static int take_queues(struct worker *w, const struct muster_worker_options *o, 
     size_t count = o->queue_count ? o->queue_count : 1;
 
     if (!queues)
-        return refuse(why, why_bytes, "queues are NULL", NULL);
+        return refuse(why, why_bytes, "queues must not be NULL", NULL);
     if (count > QUEUES_PER_WORKER)
-        return refuse(why, why_bytes, "more than 256 queues", NULL);
+        return refuse(why, why_bytes, "too many queues (the maximum is 256)", NULL);
     w->queues = calloc(count, sizeof *w->queues);
     w->weights = calloc(count, sizeof *w->weights);
     if (!w->queues || !w->weights)
@@ -45,10 +45,10 @@ static int take_queues(struct worker *w, const struct muster_worker_options *o, 
     w->queue_count = w->who.queue_count = (uint32_t)count;
     for (size_t i = 0; i < count; i++) {
         if (!name_valid(slice_str(queues[i].name)))
-            return refuse(why, why_bytes, "not a queue name",
+            return refuse(why, why_bytes, "invalid queue name",
                           queues[i].name ? queues[i].name : "NULL");
         if (queues[i].weight > WEIGHT_MAX)
-            return refuse(why, why_bytes, "the weight is above 1000000", queues[i].name);
+            return refuse(why, why_bytes, "queue weight exceeds 1000000", queues[i].name);
         char *copy = strdup(queues[i].name);
         if (!copy)
             return MUSTER_ENOMEM;
@@ -77,7 +77,7 @@ static int take_name(struct worker *w, const struct muster_worker_options *o, ch
 
     gethostname(host, sizeof host - 1);
     if (o->name && !name_valid(slice_str(o->name)))
-        return refuse(why, why_bytes, "not a worker name", o->name);
+        return refuse(why, why_bytes, "invalid worker name", o->name);
     w->host = strdup(host);
     w->name = o->name ? strdup(o->name) : default_name(host);
     return w->host && w->name ? 0 : MUSTER_ENOMEM;
@@ -99,7 +99,7 @@ static int take_options(struct worker *w, const struct muster_worker_options *o,
     int err;
 
     if (o->slots > SLOTS_MAX)
-        return refuse(why, why_bytes, "slots: 1 to 65536", NULL);
+        return refuse(why, why_bytes, "slots must be from 1 to 65536", NULL);
     if ((err = curve_client_read(o->key, o->server_key, &w->curve, &w->secured, why, why_bytes)) ||
         (err = endpoints_add_or_default(&w->brokers, o->brokers, o->broker_count, "MUSTER_BACKEND",
                                         MUSTER_DEFAULT_BACKEND, why, why_bytes)) ||

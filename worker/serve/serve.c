@@ -86,7 +86,7 @@ static const char *judge(struct serving *s, struct slice line, char why[WHY_BYTE
     int err = serve_line_answer(line, &c->scratch, &s->answer, why, WHY_BYTES);
 
     if (err == MUSTER_ENOMEM) {
-        snprintf(why, WHY_BYTES, "no memory for the answer");
+        snprintf(why, WHY_BYTES, "out of memory while reading the answer");
         return "no_memory";
     }
     if (err)
@@ -102,7 +102,7 @@ static const char *judge(struct serving *s, struct slice line, char why[WHY_BYTE
         return "wrong_id";
     }
     if (s->written < c->input.len) {
-        snprintf(why, WHY_BYTES, "it answered before it read the job");
+        snprintf(why, WHY_BYTES, "the process answered before reading the job");
         return "bad_output";
     }
     exec_tell_near(s->run, c->command, why);
@@ -163,7 +163,7 @@ static void look_for_line(struct serving *s)
     else
         s->unended_ms = clock_ms() + UNENDED_MS;
     if (!s->answered && out->len > serve_line_max(muster_run_result_max(s->run)))
-        fault(s, "line_too_long", "the answer is longer than any result may be", SLICE_EMPTY);
+        fault(s, "line_too_long", "the answer exceeds the maximum line length", SLICE_EMPTY);
 }
 
 static void read_output(struct serving *s)
@@ -175,7 +175,7 @@ static void read_output(struct serving *s)
     if (serve_child_read_output(c, clock_ms()) && !s->fault)
         look_for_line(s);
     else if (c->output.error)
-        fault(s, "no_memory", "no memory for the answer", SLICE_EMPTY);
+        fault(s, "no_memory", "out of memory while reading the answer", SLICE_EMPTY);
 }
 
 /* ---- the job's line ---- */
@@ -225,10 +225,11 @@ static void look_at_closed(struct serving *s)
         return;
     c->closed_ms = UINT64_MAX;
     if (c->fds[SERVE_OUT] < 0)
-        fault(s, "closed_stdout", "it closed its standard output but is still running",
+        fault(s, "closed_stdout", "the process closed its standard output but is still running",
               SLICE_EMPTY);
     else
-        fault(s, "closed_stdin", "it closed its standard input but is still running", SLICE_EMPTY);
+        fault(s, "closed_stdin", "the process closed its standard input but is still running",
+              SLICE_EMPTY);
 }
 
 /* Waits for something to happen and handles it; returns true when the process has ended. */
@@ -391,7 +392,7 @@ void serve_run(muster_run_t *run, void *user)
         exec_outcome_unstarted(run, s.child->command, system_error);
     else if (err)
         muster_run_fail(run, err == MUSTER_EPROTO ? "invalid_args" : "no_memory",
-                        "the args could not be written as JSON", 0);
+                        "the args could not be encoded as JSON", 0);
     else
         do_job(&s);
     command_log_if_attempt_failed(s.child->command, run_current());

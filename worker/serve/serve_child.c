@@ -243,8 +243,7 @@ void serve_child_tick(struct serve_child *c, uint64_t now)
     if (now >= c->closed_ms) {
         c->closed_ms = UINT64_MAX;
         if (!c->ending) {
-            serve_log_child_problem(
-                c, "closed its standard output but was still running, and was stopped");
+            serve_log_child_problem(c, "closed its standard output without exiting; stopping it");
             serve_child_end(c, now, c->command->host->grace.timeout_ms);
         }
     }

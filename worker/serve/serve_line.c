@@ -178,7 +178,7 @@ static bool delay_of(const struct wire_token *t, uint64_t *ret_ms)
 
 static int read_ok(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
 {
-    return wire_skip(r, &a->result) ? complain(c, "no value") : 0;
+    return wire_skip(r, &a->result) ? complain(c, "missing value") : 0;
 }
 
 /* Skips a null value, which is the same as an absent key. */
@@ -206,29 +206,29 @@ static int read_fault_pair(struct wire_reader *r, struct serve_answer *a, const 
     struct slice ignored;
 
     if (wire_read(r, &key))
-        return complain(c, "no key");
+        return complain(c, "missing key");
     if (skip_null(r))
         return 0;
     if (c->channel && !is_fault_key(a, key.bytes))
         return wire_skip(r, &ignored);
     if (wire_read(r, &value))
-        return complain(c, "no value");
+        return complain(c, "missing value");
     if (slice_is(key.bytes, "code")) {
         if (value.kind != WIRE_STR || !value.bytes.len)
-            return complain(c, "\"code\" is a string that is not empty");
+            return complain(c, "\"code\" must be a non-empty string");
         clean_line(value.bytes, a->code, sizeof a->code);
         return 0;
     }
     if (slice_is(key.bytes, "message")) {
         if (value.kind != WIRE_STR)
-            return complain(c, "\"message\" is a string");
+            return complain(c, "\"message\" must be a string");
         clean_line(value.bytes, a->message, sizeof a->message);
         return 0;
     }
     if (is_fault_key(a, key.bytes))
-        return delay_of(&value, &a->delay_ms) ? 0
-                                              : complain(c, "\"retry_after\" is a duration such "
-                                                            "as \"90s\"");
+        return delay_of(&value, &a->delay_ms)
+                   ? 0
+                   : complain(c, "\"retry_after\" must be a duration such as \"90s\"");
     return complain_of(c,
                        a->verdict == SERVE_ERROR  ? "\"error\" has an unknown key"
                        : a->verdict == SERVE_PARK ? "\"park\" has an unknown key"
@@ -242,7 +242,7 @@ static int read_fault(struct wire_reader *r, struct serve_answer *a, const struc
     int err;
 
     if (wire_read(r, &map) || map.kind != WIRE_MAP)
-        return complain(c, "\"error\" and \"park\" are objects with \"code\" and \"message\"");
+        return complain(c, "\"error\" and \"park\" must be objects with \"code\" and \"message\"");
     for (uint32_t i = 0; i < map.count; i++)
         if ((err = read_fault_pair(r, a, c)))
             return err;
@@ -256,7 +256,7 @@ static int read_snooze(struct wire_reader *r, struct serve_answer *a, const stru
     if (wire_read(r, &value) == 0 &&
         ((value.kind == WIRE_BOOL && value.boolean) || delay_of(&value, &a->delay_ms)))
         return 0;
-    return complain(c, "\"snooze\" is a duration such as \"10s\", or true");
+    return complain(c, "\"snooze\" must be a duration such as \"10s\", or true");
 }
 
 static int read_hold(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
@@ -265,7 +265,7 @@ static int read_hold(struct wire_reader *r, struct serve_answer *a, const struct
 
     if (wire_read(r, &value) == 0 && delay_of(&value, &a->delay_ms))
         return 0;
-    return complain(c, "\"hold\" is a duration such as \"30s\"");
+    return complain(c, "\"hold\" must be a duration such as \"30s\"");
 }
 
 static int read_scope(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
@@ -274,7 +274,7 @@ static int read_scope(struct wire_reader *r, struct serve_answer *a, const struc
 
     a->scope =
         wire_read(r, &value) == 0 && value.kind == WIRE_STR ? run_hold_scope(value.bytes) : 0;
-    return a->scope ? 0 : complain(c, "\"scope\" is \"group\", \"kind\" or \"queue\"");
+    return a->scope ? 0 : complain(c, "\"scope\" must be \"group\", \"kind\" or \"queue\"");
 }
 
 static int read_release(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
@@ -284,7 +284,7 @@ static int read_release(struct wire_reader *r, struct serve_answer *a, const str
     (void)a;
     if (wire_read(r, &value) == 0 && value.kind == WIRE_BOOL && value.boolean)
         return 0;
-    return complain(c, "\"release\" is true or absent");
+    return complain(c, "\"release\" must be true or omitted");
 }
 
 static int read_discard(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
@@ -296,7 +296,7 @@ static int read_discard(struct wire_reader *r, struct serve_answer *a, const str
         return read_fault(r, a, c);
     if (wire_read(r, &value) == 0 && value.kind == WIRE_BOOL && value.boolean)
         return 0;
-    return complain(c, "\"discard\" is true, or an object with \"code\" and \"message\"");
+    return complain(c, "\"discard\" must be true or an object with \"code\" and \"message\"");
 }
 
 typedef int read_verdict_fn(struct wire_reader *r, struct serve_answer *a,
@@ -358,17 +358,17 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
     struct slice ignored;
 
     if (wire_read(r, &key))
-        return complain(c, "no key");
+        return complain(c, "missing key");
     if (slice_is(key.bytes, "ok"))
         a->result = slice_of(r->left.data, 1); /* null, unless there is another outcome */
     if (skip_null(r))
         return 0;
     if (!c->channel && slice_is(key.bytes, "id"))
-        return read_string(r, &a->id, c, "\"id\" is the job's id, a string");
+        return read_string(r, &a->id, c, "\"id\" must be a string containing the job's ID");
     if (c->channel && slice_is(key.bytes, "token"))
-        return read_string(r, &a->id, c, "\"token\" is the job's token, a string");
+        return read_string(r, &a->id, c, "\"token\" must be a string containing the job's token");
     if (c->channel && slice_is(key.bytes, "log"))
-        return read_string(r, &a->log, c, "\"log\" is a string");
+        return read_string(r, &a->log, c, "\"log\" must be a string");
     if (c->channel && slice_is(key.bytes, "draining"))
         return read_flag(r, &a->request.draining);
     if (c->channel && slice_is(key.bytes, "quiet"))
@@ -395,7 +395,7 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         if (!slice_is(key.bytes, verdict_rows[i].key))
             continue;
         if (a->verdict != SERVE_NOTHING)
-            return complain(c, "more than one outcome");
+            return complain(c, "the line has more than one outcome");
         a->verdict = (enum serve_verdict)i;
         return verdict_rows[i].read(r, a, c);
     }
@@ -406,7 +406,8 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
 static int read_object(struct slice line, struct buf *scratch, struct serve_answer *a,
                        const struct complaint *c, uint32_t *ret_count)
 {
-    const char *no_object = c->channel ? "a line is one JSON object" : SERVE_STDOUT_RULE;
+    const char *no_object =
+        c->channel ? "each line must be a single JSON object" : SERVE_STDOUT_RULE;
     struct wire_reader r;
     struct wire_token map;
     const char *other;
@@ -417,8 +418,7 @@ static int read_object(struct slice line, struct buf *scratch, struct serve_answ
         return complain_is(c, other);
     err = json_to_msgpack_near((const char *)line.data, line.len, scratch, c->text, c->size);
     if (err == MUSTER_EINVAL && json_is_unterminated(line))
-        return complain(c,
-                        SERVE_LINE_RULE " without line breaks, and this line ends in the middle");
+        return complain(c, SERVE_LINE_RULE " without line breaks, but this line is incomplete");
     if (err == MUSTER_EINVAL && line.len && *line.data != '{')
         return complain(c, no_object);
     if (err)
@@ -436,8 +436,8 @@ static int read_object(struct slice line, struct buf *scratch, struct serve_answ
     return 0;
 }
 
-static const char no_outcome[] =
-    "no outcome: \"ok\", \"error\", \"snooze\", \"hold\", \"park\", \"discard\" or \"release\"";
+static const char no_outcome[] = "missing outcome: expected \"ok\", \"error\", \"snooze\", "
+                                 "\"hold\", \"park\", \"discard\" or \"release\"";
 
 static bool says_nothing(const struct serve_answer *a)
 {
@@ -454,7 +454,7 @@ int serve_line_answer(struct slice line, struct buf *scratch, struct serve_answe
     if (err)
         return err;
     if (!ret->id.data)
-        return complain(&c, "no \"id\"");
+        return complain(&c, "missing \"id\"");
     return says_nothing(ret) ? complain(&c, no_outcome) : 0;
 }
 
@@ -468,7 +468,7 @@ int serve_line_channel(struct slice line, struct buf *scratch, struct serve_answ
     if (err)
         return err;
     if (!ret->id.data)
-        return says_nothing(ret) ? 0 : complain(&c, "no \"token\"");
+        return says_nothing(ret) ? 0 : complain(&c, "missing \"token\"");
     return count == 1 ? complain(&c, no_outcome) : 0;
 }
 
@@ -477,7 +477,7 @@ void serve_line_unended(struct slice line, char *out, size_t out_size)
     char begin[QUOTE_BYTES * 2 + 1];
 
     clean_line(line, begin, sizeof begin);
-    snprintf(out, out_size, SERVE_LINE_RULE ", and this one has no newline at its end: %s", begin);
+    snprintf(out, out_size, SERVE_LINE_RULE ", but the trailing newline is missing: %s", begin);
 }
 
 bool serve_line_blank(struct slice line)

@@ -10,7 +10,7 @@
 #include "proto/base/limits.h"
 
 #define SERVE_LINES     "1" /* version of the format */
-#define SERVE_LINE_RULE "an answer is one line of JSON"
+#define SERVE_LINE_RULE "an answer must be one line of JSON"
 /* Explains the most common mistake: printing. */
 #define SERVE_STDOUT_RULE   "standard output is for answers only; write logs to standard error"
 #define SERVE_CODE_BYTES    (CODE_MAX_BYTES + 1)

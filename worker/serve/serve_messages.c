@@ -15,7 +15,7 @@ void serve_describe_exit(const struct serve_child *c, char *out, size_t out_size
     char words[EXIT_TEXT_BYTES];
 
     if (c->end_unknown)
-        snprintf(out, out_size, "the process that watched it was killed");
+        snprintf(out, out_size, "the process supervising it was killed");
     else if (c->end.error)
         snprintf(out, out_size, "could not be started: %s", strerror(c->end.error));
     else
@@ -28,7 +28,7 @@ void serve_describe_start_failure(const struct serve_child *c, char *out, size_t
 
     serve_describe_exit(c, how, sizeof how);
     capture_reason(&c->opening, line, sizeof line);
-    snprintf(out, out_size, "%s%s%s%s", how, c->end.error ? "" : " before it had read a job",
+    snprintf(out, out_size, "%s%s%s%s", how, c->end.error ? "" : " before it read a job",
              *line ? ": " : "", line);
     if (!c->end.error && WIFEXITED(c->end.status))
         script_hint_append(c->command->text, exec_not_executable(c->end.status), out, out_size);
@@ -50,7 +50,7 @@ void serve_log_exit(const struct serve_child *c, uint64_t now_ms)
     if (planned || c->ending)
         return;
     serve_describe_exit(c, how, sizeof how);
-    snprintf(text, sizeof text, "%s, after %llu jobs; it starts again in %llu ms", how,
+    snprintf(text, sizeof text, "%s after %llu jobs; restarting in %llu ms", how,
              (unsigned long long)c->jobs,
              (unsigned long long)(c->start_ms > now_ms ? c->start_ms - now_ms : 0));
     serve_log_child_problem(c, text);
@@ -60,7 +60,7 @@ void serve_log_stray_output(const struct serve_child *c, const char *excerpt)
 {
     char text[240];
 
-    snprintf(text, sizeof text, "wrote without a job, and is ended: " SERVE_STDOUT_RULE ": %s",
-             excerpt);
+    snprintf(text, sizeof text,
+             "wrote output while idle and will be stopped: " SERVE_STDOUT_RULE ": %s", excerpt);
     serve_log_child_problem(c, text);
 }

@@ -22,7 +22,8 @@ static void complete(muster_run_t *run, const struct command *command, const str
 
     buf_init(&text, max);
     if (result.len > max) {
-        snprintf(why, sizeof why, "it has %zu bytes, this broker takes %zu", result.len, max);
+        snprintf(why, sizeof why, "it is %zu bytes, but the broker accepts at most %zu", result.len,
+                 max);
         /* A framework that handles its jobs would take a text without the note for the value. */
         result = capture_cut(result, max, a->handled, &text) ? SLICE_EMPTY : buf_slice(&text);
     }
@@ -44,7 +45,7 @@ void serve_outcome_answer(muster_run_t *run, const struct command *command,
     else if (a->verdict == SERVE_HOLD && stop <= STOP_DRAIN)
         muster_run_hold(run, a->delay_ms, a->scope);
     else if (exec_outcome_if_stopped(run, stop, "",
-                                     *a->message ? a->message : "it answered too late"))
+                                     *a->message ? a->message : "the process answered too late"))
         return;
     else if (a->verdict == SERVE_ERROR)
         muster_run_fail(run, a->code, a->message, a->delay_ms);
@@ -97,7 +98,7 @@ static void fail_ended(muster_run_t *run, const struct serve_child *c, bool half
     else if (*words)
         snprintf(message, sizeof message, "%s", words);
     else
-        snprintf(message, sizeof message, "%s before it had answered", how);
+        snprintf(message, sizeof message, "%s before an answer was received", how);
     muster_run_fail(run, end_code(c, code), message, 0);
 }
 
@@ -117,8 +118,9 @@ void serve_outcome_end(muster_run_t *run, const struct serve_child *c)
         capture_reason(&c->log, message, sizeof message);
     if (stop == STOP_TIMEOUT && !*message) {
         label = "";
-        snprintf(message, sizeof message,
-                 "there was no answer; is standard output flushed after each one?");
+        snprintf(
+            message, sizeof message,
+            "no answer was received; make sure that standard output is flushed after each answer");
     }
     if (!exec_outcome_if_stopped(run, stop, label, message))
         fail_ended(run, c, half, message);

@@ -189,7 +189,7 @@ static void rest(struct serve_pool *p, int error)
     const struct command_host *host = p->programs->children->command->host;
     char text[200];
 
-    snprintf(text, sizeof text, "cannot watch the idle processes of --serve, trying again: %s",
+    snprintf(text, sizeof text, "cannot monitor idle --serve processes, trying again: %s",
              strerror(error));
     if (!p->complained)
         host->on_log(host->user, true, text);

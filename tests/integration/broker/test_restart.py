@@ -60,7 +60,7 @@ class Restart(Case):
         self.cluster.start_broker(max_payload="1KiB")
         self.assertEqual([(job["state"], job["result"]) for job in self.json("wait", *jobs)],
                          [("completed", None), ("completed", f"{jobs[1]}.1")])
-        self.assertIn(f"dropped 1 result, the last of job {jobs[0]}", worker.log())
+        self.assertIn(f"dropped 1 result (most recently for job {jobs[0]})", worker.log())
 
     def test_nothing_beyond_a_mark_is_held_back(self):
         """What was never handed out flows at once, though the grace for lost workers goes on."""

@@ -123,7 +123,7 @@ class Jobs(App):
         self.start_app_worker()
         job = self.submit_with_args(rows=200000)
         text = self.wait_state(job, "completed")["result"]
-        self.assertIn("the result was cut", self.muster("logs", job).out)
+        self.assertIn("the result was truncated", self.muster("logs", job).out)
         self.assertTrue(text.startswith('[["\\"]"], ["'), text[:50])
         self.assertTrue(text.endswith("[cut: the output had 1800003 bytes]"), text[-50:])
 
@@ -253,7 +253,7 @@ class Trouble(App):
         code, message = self.wait_parked_error(stuck)
         self.assertFalse(os.path.exists(f"/proc/{pid}"))
         self.assertEqual(code, "timeout")
-        self.assertIn("did not stop when it was told to, so its process was killed", message)
+        self.assertIn("did not stop when requested, so its process was killed", message)
         self.assertEqual([one["outcome"] for one in self.show(stuck)["attempts"]],
                          ["released", "timeout"])  # The job is blamed only once it runs alone.
         apart = int(self.wait_handled("job", first, count=2)[1][2])
@@ -310,7 +310,7 @@ class Trouble(App):
         others = [self.submit_and_wait_for_start("--max-attempts=1", gate="gate")[0]]
         culprit = self.submit_with_args("--max-attempts=2", "--backoff=fixed:1ms", crash=True)
         self.assertEqual(self.wait_parked_error(culprit),
-                         ("process_died", "its process ended (exit status 155); "
+                         ("process_died", "the job's process ended (exit status 155); "
                                           "check the worker's output for the cause"))
         self.assertEqual(len(self.wait_handled("job", culprit)), 3)
         self.assertEqual(len(self.wait_handled("job", others[0], count=2)), 2)
@@ -370,11 +370,11 @@ class Trouble(App):
     def test_invalid_lines(self):
         worker = self.start_app_worker("--slots=1")
         for line, times, told in (
-                ("hello there\n", 1, "(a line is one JSON object): hello there"),
-                ('{"ok":1}\n', 1, 'no "token"'),
-                ('{"token":"TOKEN"}\n', 1, "no outcome"),
+                ("hello there\n", 1, "(each line must be a single JSON object): hello there"),
+                ('{"ok":1}\n', 1, 'missing "token"'),
+                ('{"token":"TOKEN"}\n', 1, "missing outcome"),
                 ('{"token":"TOKEN7","ok":1}\n', 1, "no running job has this token"),
-                ('{"token":"TOKEN","log":5}\n', 1, '"log" is a string'),
+                ('{"token":"TOKEN","log":5}\n', 1, '"log" must be a string'),
                 ("x", (16 << 20) + 1, "the line is too long")):
             with self.subTest(told):
                 code, message = self.wait_parked_error(
@@ -466,7 +466,7 @@ class Replacing(App):
         worker = self.start_app_worker("--max-memory=40MiB")
         job, old = self.submit_and_wait_for_start(gate="gate")
         self.assertEqual(self.run_for_result(keep=50 << 20)["pid"], old)
-        self.wait_for_log_text(worker, "MiB, more than --max-memory 40MiB")
+        self.wait_for_log_text(worker, "MiB, which exceeds --max-memory 40MiB")
         self.assertNotEqual(self.run_for_result()["pid"], old)
         self.cluster.open_gate()
         self.assertEqual(self.wait_state(job, "completed")["result"]["pid"], old)
@@ -508,9 +508,9 @@ class Replacing(App):
 
 class Usage(App):
     def test_refused(self):
-        for flags, told in ((["--app=x", "--exec=a=x"], "either --app"),
-                            (["--exec=a=x", "--processes=2"], "--processes is for --app"),
-                            (["--exec=a=x", "--max-memory=1GiB"], "only for --app"),
+        for flags, told in ((["--app=x", "--exec=a=x"], "--exec/--serve are mutually exclusive"),
+                            (["--exec=a=x", "--processes=2"], "--processes applies only to --app"),
+                            (["--exec=a=x", "--max-memory=1GiB"], "applies only to --app"),
                             (["--app-listen=127.0.0.1:0"], "needs a secret")):
             worker = self.launch_worker(*flags, environment={"MUSTER_CHANNEL_TOKEN": ""})
             self.assertEqual(worker.wait(), 2)

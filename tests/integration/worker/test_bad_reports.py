@@ -14,20 +14,21 @@ from lib.programs import bin_folder, wait_for
 
 NOBODY = 65534
 RULES = {
-    "lines": "muster: a line on descriptor 3 is ",
+    "lines": "muster: a line on descriptor 3 must be ",
     "progress": 'muster: report progress as "progress 420/1000 TEXT", "progress 420 TEXT" or '
                 '"progress 42%"; '
-                "it was: much",
-    "value": "muster: progress is ",
-    "total": "muster: the total must be above 0; leave it out if it is not known",
-    "backwards": "muster: progress went backwards; the newest value is used anyway; it was: 3/10",
-    "checkpoint": "muster: a checkpoint must be one JSON value; the previous one stays; it was: "
-                  "{page: 8}",
-    "size": "muster: a checkpoint has up to 65,536 bytes; the previous one stays.",
-    "length": "muster: a line on descriptor 3 is shorter than 394,240 bytes; it was: xxxx",
-    "other": 'muster: ignored, because "id" is not this job\'s',
-    "again": 'muster: "again" needs a duration such as 0s or 90s; it was: soon',
-    "hold": 'muster: "hold" needs a duration such as 30s, and may end with group, kind or queue',
+                "received: much",
+    "value": "muster: progress must look like ",
+    "total": "muster: the total must be greater than 0; omit it if it is unknown",
+    "backwards": "muster: progress went backwards; the newest value is used anyway; received: 3/10",
+    "checkpoint": "muster: a checkpoint must be a single JSON value; keeping the previous "
+                  "checkpoint; received: {page: 8}",
+    "size": "muster: a checkpoint must not exceed 65,536 bytes; keeping the previous checkpoint.",
+    "length": "muster: a line on descriptor 3 must be shorter than 394,240 bytes; received: xxxx",
+    "other": 'muster: line ignored because its "id" does not match this job',
+    "again": 'muster: "again" needs a duration such as 0s or 90s; received: soon',
+    "hold": 'muster: "hold" needs a duration such as 30s, optionally followed by group, kind or '
+            'queue',
 }
 CHILD = """
 import json, sys
@@ -67,7 +68,7 @@ class Bad(Reports):
             """)
         self.assert_complaints(log, "lines", "progress", "total", "backwards", "checkpoint",
                                "again", "hold")
-        self.assertIn("; it was: 5/0", log[2])
+        self.assertIn("; received: 5/0", log[2])
         self.assertEqual([job["progress"][key] for key in ("done", "total", "text")],
                          [2, 10, "two"])
 

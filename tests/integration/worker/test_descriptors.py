@@ -37,7 +37,7 @@ class FewDescriptors(Served):
         self.cluster.open_gate()
         self.muster("wait", *ids)
         self.assertEqual(self.json("stats")["failed"], 0)
-        self.assertRegex(worker.log(), f"cannot run more jobs at once now: {EMFILE}")
+        self.assertRegex(worker.log(), f"cannot run any more concurrent jobs right now: {EMFILE}")
 
     def start_with_fd_limit(self, limit, commands, slots):
         flags = [f"--serve={SERVE}", *(f"--serve=k{n}{SERVE[1:]} {n}" for n in range(1, commands))]

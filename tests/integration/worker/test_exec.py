@@ -224,7 +224,7 @@ class Contract(Case):
         worker = self.cluster.start_worker(kinds={"half": r"""printf '["\134udcff"]'"""})
         job = self.done("half")
         self.assertEqual((job["result"], job["failures"]), (["\N{REPLACEMENT CHARACTER}"], 0))
-        self.assertIn(f"job {job['id']}: its result was stored as closely as possible",
+        self.assertIn(f"job {job['id']}: the result could not be stored exactly",
                       worker.log())
 
     def test_json_that_is_none_is_told_of(self):
@@ -261,7 +261,7 @@ class Contract(Case):
         job = self.submit("big", "--backoff", "fixed:0s")
         told = wait_for(lambda: [one["message"] for one in self.show(job)["attempts"]
                                  if one["code"] == "cannot_start"], "the second attempt")
-        self.assertEqual(told[0], "its checkpoint, 50002 bytes of JSON, could not be written to a "
+        self.assertEqual(told[0], "could not write the job's checkpoint (50002 bytes of JSON) to a "
                                   "file: File too large")
         self.assertNotIn("cannot be started here", worker.log())
 
@@ -290,7 +290,7 @@ class Contract(Case):
                 self.assertIn("3 running jobs to finish (", line)
                 self.assertIn("mail.send", line)
                 self.assertIn("report", line)
-                self.assertIn(f"{name} again stops at once", line)
+                self.assertRegex(line, f"to stop immediately, (send|press) {name} again")
                 worker.signal(number)
                 # 1: a busy machine has not acknowledged the results within the second that it has.
                 self.assertIn(worker.wait(), (0, 1))

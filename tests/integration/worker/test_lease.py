@@ -72,7 +72,7 @@ class MachineSleeps(Workers):
         os.truncate(slept, 3600)
         link.up.stall()
         ids = [self.submit(worker.name) for worker in workers]
-        wait_for(lambda: all("returning jobs that had not begun" in worker.log()
+        wait_for(lambda: all("returning unstarted jobs" in worker.log()
                              for worker in workers), "the returns")
         self.assertEqual([self.count_starts(job) for job in ids], [0, 0, 0])
         link.up.resume()

@@ -86,14 +86,14 @@ class Stall(Case):
     def assert_stalled(self, job, limit, words):
         [attempt] = job["attempts"]
         self.assertEqual((attempt["outcome"], attempt["code"]), ("timeout", "stalled"))
-        self.assertEqual(attempt["message"], f"stopped after {limit} without progress, checkpoint "
-                                             f"or log; {words}")
+        self.assertEqual(attempt["message"], f"stopped after {limit} with no progress, checkpoint "
+                                             f"or log output; {words}")
 
     def test_silence(self):
         self.cluster.start_worker("--serve=stays=while read -r line; do :; done", kinds={
             "quiet": "exec sleep 1000", "dead": "echo begun >&2; exec sleep 1000"})
         job = self.submit("quiet", "--stall=300ms", "--max-attempts=1")
-        self.assert_stalled(self.wait_state(job, "parked"), "300 ms", "it had logged nothing")
+        self.assert_stalled(self.wait_state(job, "parked"), "300 ms", "the job logged nothing")
         for limit in ("300 ms", "2 s", "9 s"):  # On a busy machine, the shell may be slow to start.
             job = self.submit("dead", f"--stall={limit.replace(' ', '')}", "--max-attempts=1")
             job = self.wait_state(job, "parked")
@@ -148,7 +148,7 @@ class TotalTimeout(Case):
         job = self.submit_with_timeout("long", "1s")
         shown = self.assert_timed_out(job, "total_timeout")
         self.assertRegex(shown["error"]["message"],
-                         "^its total timeout expired: stopped after .*; it had logged nothing$")
+                         "^its total timeout expired: stopped after .*; the job logged nothing$")
         self.muster("retry", job)  # After a retry, the total timeout counts from the next start.
         self.assert_timed_out(job, "total_timeout", "total_timeout")
 

@@ -72,7 +72,7 @@ class OutOfMemory(App):
         jobs = self.start_jobs(9)
         self.cluster.open_gate("grow")
         self.wait_handled("job", culprit, count=2)
-        self.wait_for_log_text(worker, "no memory for an extra process")
+        self.wait_for_log_text(worker, "not be enough memory for an extra process")
         self.cluster.open_gate()
         self.assertEqual(self.wait_parked_error(culprit)[0], "process_died")
         self.assert_completed_without_failures(*jobs)

@@ -80,8 +80,9 @@ class QueueSlots(Case):
 
     def test_wrong_numbers(self):
         for value, why in (("video=0", "from 1 to 65536"), ("video=-1", "from 1 to 65536"),
-                           ("video=1x", "from 1 to 65536"), ("video", "not QUEUE=N"),
-                           ("a=1,", "not QUEUE=N"), ("=1", "a name is"), ("a=1,a=2", "twice"),
+                           ("video=1x", "from 1 to 65536"), ("video", "expected QUEUE=N"),
+                           ("a=1,", "expected QUEUE=N"), ("=1", "a name must be"),
+                           ("a=1,a=2", "twice"),
                            ("a=65536,b=1", "add up to more than 65536")):
             worker = self.launch_worker("--exec=a=true", f"--queue-slots={value}")
             self.assertEqual(worker.wait(), 2)

@@ -212,7 +212,7 @@ class Up(QuietCase):
         self.assertTrue(alive(self.await_pid(up, "running")))
         os.kill(itself, signal.SIGINT)
         self.assertEqual(up.wait(), 0)
-        self.assertIn("SIGINT stops at once", up.log())
+        self.assertIn("to stop immediately, send SIGINT", up.log())
         self.assertNotIn("killing it", up.log())
 
     def test_it_is_suspended_with_other_applications(self) -> None:

@@ -85,7 +85,7 @@ class Contract(Served):
         self.start_serve_worker(serve="x=exec ./child.py")
         code, message, _ = self.run_failing_job("x")
         self.assertEqual(code, "not_executable")
-        self.assertIn("./child.py has Windows line endings (CR LF); convert it: sed", message)
+        self.assertIn("./child.py has Windows line endings (CR LF); convert it with sed", message)
 
     def test_no_delay(self):
         """Otherwise it would be 11 s at least."""
@@ -166,10 +166,10 @@ class Misbehaving(Served):
         self.start_serve_worker()
         for kind, code, part in (
                 ("garbage", "bad_output", "this is not JSON"),
-                ("pretty", "bad_output", "an answer is one line"),
+                ("pretty", "bad_output", "an answer must be one line"),
                 ("half_line", "half_line", "exit status 0"),
-                ("too_long", "line_too_long", "longer"),
-                ("endless", "line_too_long", "longer"),
+                ("too_long", "line_too_long", "maximum line length"),
+                ("endless", "line_too_long", "maximum line length"),
                 ("wrong_id", "wrong_id", "0000000000000"),
                 ("close_out", "closed_stdout", "standard output"),
                 ("crash", "signal_SIGSEGV", "SIGSEGV"),
@@ -203,7 +203,7 @@ class Misbehaving(Served):
                 job = self.run_job("raw", text)
                 self.assertEqual((str(job["result"]) if text.isdigit() else job["result"],
                                   job["failures"]), (result, 0))
-                self.assertIn(f"job {job['id']}: its result was stored as closely as possible",
+                self.assertIn(f"job {job['id']}: the result could not be stored exactly",
                               worker.log())
         for kind in ("not_utf8", "deep"):
             self.assertEqual(self.run_job(kind)["failures"], 0)
@@ -223,12 +223,12 @@ class Misbehaving(Served):
             self.assertEqual(job["failures"], 0)
             self.assertEqual(job["result"][-len(end):], end)
             self.assertGreaterEqual(len(job["result"]), length)
-            self.assertIn(f"job {job['id']}: its result was stored", worker.log())
+            self.assertIn(f"job {job['id']}: the result could not be stored exactly", worker.log())
         self.assertEqual(len(self.started_pids()), 1)  # it did nothing wrong
 
     def test_answer_without_a_newline(self):
         worker = self.start_serve_worker()
-        rule = "an answer is one line of JSON, and this one has no newline at its end: {"
+        rule = "an answer must be one line of JSON, but the trailing newline is missing: {"
         job = self.submit("unended", "--run-timeout", "5s", "--max-attempts", "1")
         wait_for(lambda: rule in worker.log(), "it is told")
         self.assertEqual(self.show(job)["state"], "running")
@@ -251,7 +251,7 @@ class Misbehaving(Served):
         def check():
             self.assertEqual(self.run_job("two")["result"], "first")
         self.restarted(check)
-        self.assertIn("without a job", worker.log())
+        self.assertIn("wrote output while idle", worker.log())
 
     def test_output_without_a_job(self):
         worker = self.start_serve_worker()
@@ -299,7 +299,7 @@ class Misbehaving(Served):
         worker = self.start_serve_worker(serve="*=exec ./program", slots=2)
         code, message, attempt = self.run_failing_job("x")
         self.assertEqual((code, attempt["exit_status"]), ("not_executable", 127))
-        self.assertIn("exit status 127 before it had read a job: ", message)
+        self.assertIn("exit status 127 before it read a job: ", message)
         self.assertIn("not found", message)
         self.assertRegex(self.muster("workers").out,
                          r"FAILING ON .*\n\S+ +x +\S+ +- +not_executable +exit status 127 before")
@@ -309,7 +309,7 @@ class Misbehaving(Served):
             code, message, attempt = self.run_failing_job(kind)
             self.assertLess(quiet_time() - began, 5)
             self.assertEqual((code, message, attempt["exit_status"], attempt["log"]),
-                             ("cannot_start", "exit status 3 before it had read a job: "
+                             ("cannot_start", "exit status 3 before it read a job: "
                               "no module named x", 3, "loading\nno module named x\n"))
         self.assertEqual(worker.log().count("cannot be started here"), 1)
         self.program('exec /usr/bin/python3 "$HANDLERS/serve.py"')
@@ -340,8 +340,8 @@ class Stopped(Served):
             kind, shown = job["kind"], self.wait_state(job["id"], "parked")
             self.assertEqual((shown["error"]["code"], shown["attempts"][-1]["outcome"]),
                              ("timeout", "timeout"), kind)
-            self.assertIn("it answered too late" if kind == "polite" else "is standard output "
-                          "flushed after each one?", shown["error"]["message"])
+            self.assertIn("the process answered too late" if kind == "polite" else "standard "
+                          "output is flushed after each answer", shown["error"]["message"])
         self.assertLess(quiet_time() - began, 15)
         self.assertEqual(self.run_job("echo", 1)["result"], 1)
 
@@ -355,7 +355,8 @@ class Stopped(Served):
         self.start_serve_worker("--serve=shut=exec 0<&-; exec sleep 1000")
         code, message, _ = self.run_failing_job("shut")
         self.assertEqual((code, message),
-                         ("closed_stdin", "it closed its standard input but is still running"))
+                         ("closed_stdin", "the process closed its standard input but is still "
+                                          "running"))
 
     def test_cancel(self):
         self.start_serve_worker(slots=2)
@@ -556,7 +557,7 @@ for job in map(json.loads, sys.stdin):
     def test_only_exec(self):
         worker = self.cluster.start_worker("--exec=x=echo 1")
         worker.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: "SIGHUP: nothing to replace" in worker.log(), "the line")
+        wait_for(lambda: "SIGHUP: nothing to reload" in worker.log(), "the line")
         self.assertEqual(self.run_job("x")["result"], 1)
 
 

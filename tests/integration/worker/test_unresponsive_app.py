@@ -77,7 +77,7 @@ class UnresponsiveApp(Case):
         for job in held, later:
             self.assertEqual(self.wait_state(job, "completed")["result"]["pid"], pid)
         self.assertEqual(self.warnings(), [])
-        self.assertIn(f"process {pid} is reading its jobs again", self.worker.log())
+        self.assertIn(f"process {pid} has resumed reading jobs", self.worker.log())
 
     def test_a_new_process_works_beside_it_and_a_kill_ends_the_warning(self) -> None:
         self.start_app()
@@ -130,7 +130,7 @@ class UnresponsiveApp(Case):
         channel = self.start_with_marks(KEY.upper())
         self.submit("a")
         self.assertNotIn("mark_at", json.loads(channel.recv(4096)))
-        self.assertIn("also keeps the jobs that it has not started", self.worker.log())
+        self.assertIn("its unstarted jobs cannot be reassigned", self.worker.log())
 
 
 class WithKeys(KeyCase):

@@ -37,7 +37,7 @@ class Settings(UpCase):
         """Returns the settings that need a restart, by section. The worker is reloaded last."""
         before = len(up.log())
         up.signal(signal.SIGHUP)
-        wait_for(lambda: "SIGHUP: nothing to replace" in up.log()[before:], up.log)
+        wait_for(lambda: "SIGHUP: nothing to reload" in up.log()[before:], up.log)
         warnings = re.findall(r"restart `muster up` .* `(\w+)`: (.*)", up.log()[before:])
         return {section: set(keys.split(", ")) for section, keys in warnings}
 
@@ -85,7 +85,7 @@ class Settings(UpCase):
             *(("broker", {key: f"tcp://{taken}"}, f"another port with `{key}` under `broker`")
               for key in ("frontend", "backend", "feed")),
             ("broker", {"frontend": "tcp://0.0.0.0:*"}, "`insecure: true`"),
-            ("worker", {**WORKER, "app": "true"}, "either a COMMAND"),
+            ("worker", {**WORKER, "app": "true"}, "`exec`/`serve` are mutually exclusive"),
             ("worker", {**WORKER, "app-fd": 9}, "`app-fd`"),
             ("worker", {**WORKER, "processes": 2}, "`processes`"),
             ("worker", {**WORKER, "max-memory": "1GiB"}, "`max-memory`"),

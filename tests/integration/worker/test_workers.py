@@ -210,11 +210,11 @@ class Drain(Case):
         lines = [line.split(maxsplit=2)[2] for line in worker.log().splitlines()]
         until = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z"
         for line, wanted in zip(lines[-3:], (
-                f"waiting up to 3s, until {until}, for 1 running job to finish \\(gate\\); "
-                "SIGTERM again stops at once; unfinished jobs run again later",
-                "time is up; no longer waiting for 1 running job to finish \\(gate\\); "
-                "unfinished jobs run again later",
-                "no job is running any more, and every result is acknowledged"), strict=True):
+                f"waiting up to 3s \\(until {until}\\) for 1 running job to finish \\(gate\\); "
+                "to stop immediately, send SIGTERM again; unfinished jobs will run again later",
+                "drain timeout expired; no longer waiting for 1 running job to finish \\(gate\\); "
+                "unfinished jobs will run again later",
+                "no jobs are left running, and all results have been acknowledged"), strict=True):
             self.assertRegex(line, f"^{wanted}$")
 
     def assert_gone_back(self, job, pid):
@@ -242,7 +242,7 @@ class Drain(Case):
         worker = self.cluster.start_worker(kinds=GATE)
         self.wait_handled("start", self.submit("gate"))
         worker.signal(signal.SIGTERM)
-        wait_for(lambda: "waiting up to 25s, until " in worker.log(), "it says how long it waits")
+        wait_for(lambda: "waiting up to 25s (until " in worker.log(), "it says how long it waits")
         self.cluster.open_gate()
         self.assertEqual(worker.wait(), 0)
 

@@ -133,7 +133,7 @@ static void wrong_use_is_status_2(void **state)
         {{"--config", "/nonexistent", NULL}, "No such file"},
         {{"--exec=a=b", "--slots", "0", NULL}, "slots must be at least 1"},
         {{"--exec=a=b", "--drain-timeout=9", NULL}, "write 9s for seconds"},
-        {{"--config=/dev/null", NULL}, "nothing to run: /dev/null sets no command"},
+        {{"--config=/dev/null", NULL}, "nothing to run: /dev/null does not define a command"},
     };
     struct program p;
 

@@ -497,7 +497,7 @@ void run_conclude(struct job *job)
         drop_result(job);
         bool stalled = atomic_load(&job->stalled);
         if (note_outcome(job, OUTCOME_TIMEOUT, stalled ? "stalled" : "timeout",
-                         stalled ? "the handler reported nothing for too long"
+                         stalled ? "the handler went too long without reporting any activity"
                                  : "the handler exceeded its run timeout",
                          0) == 0)
             return;

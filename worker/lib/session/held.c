@@ -230,8 +230,8 @@ static void tell_abandoned(struct worker_core *c, const struct job *job)
         return;
     job_id_format(job->id, id);
     snprintf(text, sizeof text,
-             "stopping job %s (%.*s): it has ended or was given to another worker while the broker "
-             "did not hear from this one",
+             "stopping job %s (%.*s): it ended or was reassigned while this worker was out of "
+             "contact with the broker",
              id, SLICE_FMT(job->lane->kind));
     c->ops->note(c->ctx, true, text);
 }
@@ -370,8 +370,8 @@ static void on_lease_over(struct worker_core *c)
     c->lease_over = true;
     c->beat_ms = 0;
     c->ops->note(c->ctx, true,
-                 "returning jobs that had not begun: this worker was suspended or cut off for "
-                 "longer than its lease");
+                 "returning unstarted jobs: this worker was suspended or disconnected for longer "
+                 "than its lease");
 }
 
 static void finished_run(struct worker_core *c, struct job *job)

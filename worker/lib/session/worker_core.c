@@ -262,12 +262,12 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
     c->told_count = 0;
     if (c->who->queue_slots && !(w->capabilities & CAN_QUEUE_SLOTS))
         c->ops->note(c->ctx, true,
-                     "this broker is too old for slots per queue, so all queues share all slots; "
-                     "upgrade it");
+                     "this broker is too old to support per-queue slots, so all queues share all "
+                     "slots; upgrade the broker");
     if (c->who->max_silence_ms && !(w->capabilities & CAN_MAX_SILENCE))
-        c->ops->note(
-            c->ctx, true,
-            "this broker is too old for max-silence, so only its lease counts; upgrade it");
+        c->ops->note(c->ctx, true,
+                     "this broker is too old to support max-silence, so only its lease applies; "
+                     "upgrade the broker");
     c->ops->ready(c->ctx);
 }
 
@@ -276,7 +276,7 @@ static void on_jobs(struct worker_core *c, const struct msg *m, uint64_t now)
     if (c->state != LINK_SERVING || m->jobs.epoch != c->epoch || m->jobs.hello != c->hello)
         return;
     if (!held_take(c, &m->jobs, now))
-        worker_core_lost(c, "a JOBS message could not be taken", now);
+        worker_core_lost(c, "could not process a JOBS message", now);
 }
 
 static void on_results_ack(struct worker_core *c, const struct msg *m, uint64_t now)
@@ -332,7 +332,7 @@ static void on_unknown(struct worker_core *c, const struct msg *m, uint64_t now)
     if (c->state != LINK_SERVING)
         return;
     if (c->unknown_ms && now - c->unknown_ms < LASTING_MS) {
-        worker_core_lost(c, "the broker refuses this worker's messages", now);
+        worker_core_lost(c, "the broker is rejecting this worker's messages", now);
         return;
     }
     c->unknown_ms = now;
@@ -345,7 +345,7 @@ static void on_error(struct worker_core *c, const struct msg *m, uint64_t now)
 {
     char text[256];
 
-    snprintf(text, sizeof text, "the broker says %.*s: %.*s", SLICE_FMT(m->error.code),
+    snprintf(text, sizeof text, "broker error %.*s: %.*s", SLICE_FMT(m->error.code),
              SLICE_FMT(m->error.text));
     if (c->state == LINK_GREETING || slice_is(m->error.code, "denied"))
         worker_core_lost(c, text, now);
@@ -410,8 +410,8 @@ static void tell_cut(struct worker_core *c)
 
     job_id_format(c->results.cut_id, id);
     snprintf(text, sizeof text,
-             "dropped %u result%s, the last of job %s: the broker now accepts at most %u bytes "
-             "(max-payload)",
+             "dropped %u result%s (most recently for job %s): the broker now accepts at most %u "
+             "bytes (max-payload)",
              c->results.cut, c->results.cut == 1 ? "" : "s", id, c->max_payload);
     c->results.cut = 0;
     c->ops->note(c->ctx, true, text);
@@ -486,7 +486,7 @@ static void tick_serving(struct worker_core *c, uint64_t now)
     if (now - c->ticked_ms > (uint64_t)c->heartbeat_ms * 2)
         c->heard_ms = now; /* after a suspend, the broker's messages are still unread */
     if (now - c->heard_ms >= silence_limit(c)) {
-        worker_core_lost(c, "the broker does not respond", now);
+        worker_core_lost(c, "the broker is not responding", now);
         return;
     }
     if (c->short_of_memory) {

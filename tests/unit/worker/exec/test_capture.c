@@ -254,14 +254,14 @@ static void output_in_common_dialects_becomes_a_result(void **state)
         {MARK "hello\n", "\"hello\"", ""},
         {MARK, "", ""},
         {"{\"mean\": NaN}", "{\"mean\":\"NaN\"}", "NaN"},
-        {"{'a': 1}", "\"{'a': 1}\"", "as text, since it is not valid JSON: line 1, column 2"},
+        {"{'a': 1}", "\"{'a': 1}\"", "as text because it is not valid JSON: line 1, column 2"},
         {"[1, 2,]", "\"[1, 2,]\"", "not valid JSON"},
         {"[1, 2", "\"[1, 2\"", "not valid JSON"},
         {"[1]\n[2]\n", "\"[1]\\n[2]\"", "not valid JSON: line 2"},
         {"[INFO] done", "\"[INFO] done\"", ""},
         {"{greeting}, Ada", "\"{greeting}, Ada\"", ""},
         {"J\303\266rg\n", "\"J\303\266rg\"", ""},
-        {"J\366rg\n", "\"J\xEF\xBF\xBDrg\"", "not UTF-8; text in a Windows code page"},
+        {"J\366rg\n", "\"J\xEF\xBF\xBDrg\"", "U+FFFD; to convert text from a Windows code page"},
     };
     struct capture c;
 
@@ -281,7 +281,7 @@ static void json_that_is_too_long_is_reported(void **state)
     (void)state;
     capture_init(&c, 8, false);
     expect_result(&c, slice_str("[1,2,3,4,5]"), "\"[1,2,3,4\\n[cut: the output had 11 bytes]\"",
-                  "11 bytes are more than a result may have");
+                  "(11 bytes) exceeds the maximum result size");
     expect_result(&c, slice_str("plain words"), "\"plain wo\\n[cut: the output had 11 bytes]\"",
                   "");
     capture_fini(&c);

@@ -199,7 +199,8 @@ static void the_log_names_failed_attempts(void **state)
     for (int i = 0; i < 13; i++)
         exec_rig_run(&rig, EXIT_3);
     assert_int_equal(logged("a reason"), 10);
-    assert_int_equal(logged("a reason (more failures in this minute are only counted)"), 1);
+    assert_int_equal(
+        logged("a reason (further failures this minute will be counted but not logged)"), 1);
     command->minute_ms -= 60000;
     exec_rig_run(&rig, EXIT_3);
     assert_int_equal(logged("4 more attempts failed"), 1);
@@ -297,7 +298,7 @@ static void a_result_is_kept_as_near_as_can_be(void **state)
     assert_string_equal(rig.log, "");
     expect_result(exec_rig_run(&rig, NEAR),
                   "{\"a\":\"\xEF\xBF\xBD\",\"n\":\"18446744073709551616\"}");
-    assert_int_equal(logged("its result was stored as closely as possible"), 1);
+    assert_int_equal(logged("the result could not be stored exactly"), 1);
 }
 
 static void long_output_is_cut_and_marked(void **state)
@@ -414,7 +415,7 @@ static void run_timeout_ends_it(void **state)
 
     (void)state;
     exec_rig_wait(&rig, job);
-    expect(job, OUTCOME_TIMEOUT, "timeout", "stopped after 50 ms; it had logged nothing");
+    expect(job, OUTCOME_TIMEOUT, "timeout", "stopped after 50 ms; the job logged nothing");
     assert_string_equal(job->note->signal, "SIGTERM");
     job = start_until_ready(BAR, 1000);
     exec_rig_wait(&rig, job);

@@ -131,9 +131,9 @@ static void a_failing_poll_is_logged_once(void **state)
         sem_wait(&polled);
     broken = false;
     serve_pool_free(pool, 10000);
-    warning = strstr(rig.log, "cannot watch the idle processes of --serve");
+    warning = strstr(rig.log, "cannot monitor idle --serve processes");
     assert_non_null(warning);
-    assert_null(strstr(warning + 1, "cannot watch"));
+    assert_null(strstr(warning + 1, "cannot monitor"));
     exec_rig_fini(&rig);
 }
 

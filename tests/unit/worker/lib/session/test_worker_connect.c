@@ -53,7 +53,7 @@ static void a_worker_with_jobs_reconnects_soon_after_silence(void **state)
         rig_wait(&rig, 1000);
     rig_expect(&rig, "HEARTBEAT\nHEARTBEAT\n");
     rig_wait(&rig, 1000);
-    rig_expect(&rig, "trouble: the broker does not respond\n"
+    rig_expect(&rig, "trouble: the broker is not responding\n"
                      "close\n");
     for (int attempt = 0; attempt < 20; attempt++) {
         last = rig.now;
@@ -136,7 +136,7 @@ static void time_suspended_does_not_count_as_the_brokers_silence(void **state)
         rig_wait(&rig, 1000);
     rig_forget_trace(&rig);
     rig_wait(&rig, 1000);
-    rig_expect(&rig, "trouble: the broker does not respond\n"
+    rig_expect(&rig, "trouble: the broker is not responding\n"
                      "close\n");
 }
 
@@ -148,7 +148,7 @@ static void silence_for_half_the_lease_closes_the_connection(void **state)
     rig_wait(&rig, 1999);
     rig_forget_trace(&rig);
     rig_wait(&rig, 1);
-    rig_expect(&rig, "trouble: the broker does not respond\n"
+    rig_expect(&rig, "trouble: the broker is not responding\n"
                      "close\n");
 }
 
@@ -215,8 +215,8 @@ static void jobs_without_a_lease_are_released_with_a_heartbeat(void **state)
     assert_false(rig_lease_allows(&rig, 1, rig.now + 60000));
     assert_false(rig_lease_allows(&rig, 2, rig.now + 60000));
     rig_tick(&rig);
-    rig_expect(&rig, "start 2\ntrouble: returning jobs that had not begun: this worker was "
-                     "suspended or cut off for longer than its lease\n"
+    rig_expect(&rig, "start 2\ntrouble: returning unstarted jobs: this worker was suspended or "
+                     "disconnected for longer than its lease\n"
                      "RESULTS 1 hello=1 1:released 2:released\nHEARTBEAT\n");
 }
 

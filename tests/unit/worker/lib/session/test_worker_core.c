@@ -44,7 +44,7 @@ static void a_broker_that_refuses_all_is_left_alone(void **state)
         rig_send(&rig, MSG_UNKNOWN);
     }
     assert_in_range(hellos, 2, 20);
-    assert_non_null(strstr(rig.trace, "trouble: the broker refuses this worker's messages\n"));
+    assert_non_null(strstr(rig.trace, "trouble: the broker is rejecting this worker's messages\n"));
     rig_forget_trace(&rig);
 }
 
@@ -123,8 +123,8 @@ static void a_result_that_is_now_too_large_is_told(void **state)
     rig_end(&rig, 1, OUTCOME_COMPLETED, 1000000);
     rig_forget_trace(&rig);
     rig_tick(&rig);
-    rig_expect(&rig, "trouble: dropped 1 result, the last of job 0000000000080: the broker now "
-                     "accepts at most 1024 bytes (max-payload)\n"
+    rig_expect(&rig, "trouble: dropped 1 result (most recently for job 0000000000080): the broker "
+                     "now accepts at most 1024 bytes (max-payload)\n"
                      "RESULTS 1 hello=2 1:completed\nCREDIT 2\n");
     rig_tick(&rig);
     rig_expect(&rig, "");
@@ -278,7 +278,7 @@ static void a_broker_without_queue_slots_is_warned_of(void **state)
         worker_core_connected(&rig.core, rig.now);
         worker_core_changed(&rig.core, rig.now);
         rig_welcome(&rig, 7, 0);
-        assert_int_equal(strstr(rig.trace, "too old for slots per queue") != NULL, old);
+        assert_int_equal(strstr(rig.trace, "too old to support per-queue slots") != NULL, old);
     }
 }
 
@@ -406,7 +406,7 @@ static void an_abandoned_job_is_not_reported(void **state)
     rig_name(&rig, MSG_ABANDON, 1, 1);
     rig_name(&rig, MSG_ABANDON, 2, 1);
     rig_tick(&rig);
-    assert_non_null(strstr(rig.trace, " (k): it has ended or was given to another worker"));
+    assert_non_null(strstr(rig.trace, " (k): it ended or was reassigned"));
     assert_null(strstr(strstr(rig.trace, "trouble: ") + 1, "trouble: ")); /* 2 had not started */
     assert_non_null(strstr(rig.trace, "stop 1: abandon\nCREDIT 1\n"));    /* its slot is taken */
     rig_forget_trace(&rig);
