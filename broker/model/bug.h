@@ -6,7 +6,7 @@
 #define BROKER_MODEL_BUG_H
 
 #define BUG_TEXT(what)                                                                             \
-    what ". This is a bug in muster, and nothing acknowledged is lost: start the broker again, "   \
+    what ". This is a bug in muster, but no acknowledged data is lost: restart the broker "        \
          "and report this message"
 
 /* The message about a wrong count in the store, which does not stop the broker. */

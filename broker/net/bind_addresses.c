@@ -80,9 +80,9 @@ int bind_addresses_find(const char *endpoint, struct addresses *ret, bool *ret_n
         *ret_named = addresses_resolve(&host_port, ret) == 0;
     if (ret->count)
         return 0;
-    (void)snprintf(why, why_size,
-                   "cannot bind %s: there is no such host, and no network interface with that name "
-                   "has an address",
-                   endpoint);
+    (void)snprintf(
+        why, why_size,
+        "cannot bind %s: no such host, and no network interface with that name has an address",
+        endpoint);
     return MUSTER_EIO;
 }

@@ -61,7 +61,7 @@ static int open_socket(struct feed *f, const char *endpoint, char *why, size_t w
 {
     f->socket = zmq_socket(f->context, ZMQ_XPUB);
     if (!f->socket) {
-        snprintf(why, why_size, "cannot make a socket: %s", zmq_strerror(errno));
+        snprintf(why, why_size, "cannot create a socket: %s", zmq_strerror(errno));
         return MUSTER_EIO;
     }
     const struct socket_options tuning = {.endpoint = endpoint,

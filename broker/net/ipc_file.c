@@ -19,7 +19,7 @@
 #define LOCK_TRIES 100
 #define IPC        "ipc://"
 
-static const char has_listener[] = "another process is listening there";
+static const char has_listener[] = "another process is listening on this socket";
 
 const char *ipc_file_path(const char *endpoint)
 {

@@ -82,23 +82,23 @@ static int take_key(struct keyring *keys, struct access_file *f, struct slice li
 {
     struct slice name = word_take(&line);
     if (!name_valid(name))
-        return access_file_refuse(f,
-                                  "a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a "
-                                  "letter or digit; a line is NAME ROLE PUBLIC-KEY "
-                                  "[QUEUE-PATTERN...]",
-                                  NAME_MAX_BYTES);
+        return access_file_refuse(
+            f,
+            "a name must be 1 to %d characters from [A-Za-z0-9._:/-], starting with a letter or "
+            "digit; expected NAME ROLE PUBLIC-KEY [QUEUE-PATTERN...]",
+            NAME_MAX_BYTES);
     memcpy(key->name, name.data, name.len);
     struct slice role = word_take(&line), public_key = word_take(&line);
     if (!role.len || !public_key.len)
         return access_file_refuse(
-            f, "%s: the %s is missing: a line is NAME ROLE PUBLIC-KEY [QUEUE-PATTERN...]",
-            key->name, role.len ? "public key" : "role");
+            f, "%s: the %s is missing; expected NAME ROLE PUBLIC-KEY [QUEUE-PATTERN...]", key->name,
+            role.len ? "public key" : "role");
     int which = access_file_parse_role_index(f, role, role_names, ROLE_COUNT);
     if (which < 0)
         return which;
     key->roles = (uint8_t)(1u << which);
     if (curve_parse(public_key, key->public_key))
-        return access_file_refuse(f, "%s: its public key must have 64 hex digits", key->name);
+        return access_file_refuse(f, "%s: the public key must be 64 hex digits", key->name);
     const struct principal *other = keyring_find(keys, key->public_key);
     if (other)
         return access_file_refuse(f, "%s has the same public key as %s above", key->name,
@@ -126,8 +126,10 @@ static int check_whole(const struct keyring *keys, struct access_file *f)
 {
     if (keyring_count(keys))
         return access_file_check_final_newline(f);
-    (void)snprintf(f->why, f->why_size,
-                   "%s: it has no keys; `muster keygen NAME` prints a line to add", f->path);
+    (void)snprintf(
+        f->why, f->why_size,
+        "%s: the file contains no keys; run `muster keygen NAME` and add the line it prints",
+        f->path);
     return MUSTER_EINVAL;
 }
 

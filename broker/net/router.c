@@ -95,7 +95,7 @@ static int prepare(struct router *r, void *context, const struct router_options 
         atomic_store(&r->unsent->refs, 1);
     if (!r->socket ||
         zmq_setsockopt(r->socket, ZMQ_ROUTER_MANDATORY, &mandatory, sizeof mandatory)) {
-        snprintf(why, why_size, "cannot make a socket: %s", zmq_strerror(errno));
+        snprintf(why, why_size, "cannot create a socket: %s", zmq_strerror(errno));
         return MUSTER_EIO;
     }
     const struct socket_options tuning = {.endpoint = options->endpoint,

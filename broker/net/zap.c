@@ -59,7 +59,8 @@ int zap_open(struct zap **ret, void *context, const struct keyring *keys,
         *ret = z;
         return 0;
     }
-    (void)snprintf(why, why_size, "cannot serve handshakes: %s", zmq_strerror(errno));
+    (void)snprintf(why, why_size, "cannot set up the authentication handler: %s",
+                   zmq_strerror(errno));
     zap_close(&z);
     return MUSTER_EIO;
 }
@@ -115,21 +116,21 @@ static const char *judge(const struct zap *z, const struct zap_request *r,
         if (slice_is(r->parts[DOMAIN], listeners[i].domain))
             about->listener = listeners[i].listener;
     if (!about->listener)
-        return "there is no such socket";
+        return "unknown socket";
     if (r->count != PART_COUNT || !slice_is(r->parts[MECHANISM], "CURVE") ||
         r->parts[CREDENTIALS].len != CURVE_KEY_BYTES)
-        return "it has no key";
+        return "the peer presented no key";
     about->public_key = r->parts[CREDENTIALS];
     about->key = keyring_find(z->keys, about->public_key.data);
     if (!about->key)
-        return "its key is not in the keys file";
+        return "the peer's key is not in the keys file";
     if (principal_may_connect(about->key, about->listener))
         return NULL;
     if (!about->key->roles)
-        return "its key was removed from the keys file";
-    return about->listener == LISTENER_FEED ? "its key may not follow the feed; that takes a "
-                                              "monitor's or admin's key for all queues"
-                                            : "its key is for another socket";
+        return "the peer's key was removed from the keys file";
+    return about->listener == LISTENER_FEED
+               ? "the feed requires a monitor or admin key with access to all queues"
+               : "the peer's key is not valid for this socket";
 }
 
 /* ---- the reply ---- */

@@ -76,7 +76,7 @@ static void reload(struct broker *b)
     struct keyring *newer = NULL;
     revoked.owners = calloc(keyring_count(b->keys) + 1, sizeof *revoked.owners);
     if (!revoked.owners || keyring_read(b->config->keys, &newer, why, sizeof why)) {
-        (void)fail(0, "the keys file is not used; the previous keys stay in force",
+        (void)fail(0, "cannot reload the keys file; the previous keys remain in effect",
                    *why ? why : "out of memory");
         free(revoked.owners);
         return;

@@ -17,7 +17,7 @@ static bool may_log(const struct broker *b, const struct principal *key, struct 
     if (quota_take(quota, LINES_PER_S, b->now_ms))
         return true;
     if (quota->refused == 1)
-        log_write(LEVEL_WARN, "audit: more entries in this second were not logged",
+        log_write(LEVEL_WARN, "audit: suppressing further entries for the rest of this second",
                   LOG_FIELDS(log_text("key", name_of(key))));
     return false;
 }

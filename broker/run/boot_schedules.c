@@ -14,7 +14,7 @@ static int read_one(struct boot_schedule *schedule, struct schedule_def *def, ch
     int error = schedule_def_read(schedule->definition, UINT32_MAX, def, reason);
     if (!error && !slice_eq(def->name, schedule->name)) {
         error = MUSTER_EDAMAGED;
-        snprintf(reason, sizeof reason, "it is the one of %.*s", SLICE_FMT(def->name));
+        snprintf(reason, sizeof reason, "it belongs to schedule %.*s", SLICE_FMT(def->name));
     }
     schedule->def = def;
     if (error)

@@ -30,7 +30,7 @@ void broker_stop_if_store_failed(struct broker *b)
     int error = store_thread_error(b->store, why, sizeof why);
     if (error) {
         broker_add_salvage_advice(b->config, error, why, sizeof why);
-        log_write(LEVEL_ERROR, "the store failed; nothing is acknowledged any more",
+        log_write(LEVEL_ERROR, "the store failed; no further requests will be acknowledged",
                   LOG_FIELDS(log_text("code", err_code(error)), log_text("reason", why)));
         b->exit_code = EXIT_STORE;
     }

@@ -112,7 +112,7 @@ void connections_on_message(struct broker *b)
 static void disconnect(struct broker *b, struct watched_connection *c)
 {
     log_write(LEVEL_WARN,
-              "closing a connection on which one message takes too long to arrive; the sender "
+              "closing a connection because a message is taking too long to arrive; the sender "
               "needs a faster link, or smaller args or results",
               LOG_FIELDS(log_text("peer", c->side == SIDE_WORKER ? "worker" : "client"),
                          log_number("limit_ms", TRANSFER_MAX_MS)));

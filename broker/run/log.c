@@ -116,7 +116,7 @@ void log_write(enum log_level level, const char *message, const struct log_field
     if (left_out) {
         uint64_t count = left_out;
         left_out = 0;
-        log_write(LEVEL_ERROR, "nobody read the log; lines were dropped",
+        log_write(LEVEL_ERROR, "log lines were dropped because the log was not being read",
                   LOG_FIELDS(log_number("count", count)));
     }
     struct buf line;

@@ -200,8 +200,8 @@ int offline_compact(const char *data)
     if (error)
         return fail(&s, error, why);
     screen_clear(&s);
-    printf("%s: the data file had %" PRIu64 " MiB, and has %" PRIu64 " MiB\n", data, mib(c.before),
-           mib(c.after));
+    printf("%s: compacted the data file from %" PRIu64 " MiB to %" PRIu64 " MiB\n", data,
+           mib(c.before), mib(c.after));
     return EXIT_STOPPED;
 }
 
@@ -231,7 +231,7 @@ static void print_salvaged(const struct salvage *x, const struct screen *s)
             printf("... and %" PRIu64 " more %s\n", s->notes[note] - NOTES_SHOWN, subjects[note]);
     }
     if (all == s->notes[NOTE_DAMAGE])
-        printf("nothing is lost\n");
+        printf("nothing was lost\n");
     printf("saved: ");
     print_jobs(&x->saved.verify);
     printf(
@@ -262,9 +262,9 @@ int offline_salvage(const struct config *c)
     if (x.damaged.verify.problems)
         print_salvaged(&x, &s);
     else
-        printf("%s is not damaged, and stays as it is\n", c->data);
+        printf("%s is not damaged and was left unchanged\n", c->data);
     if (!x.damaged.verify.problems && x.aside[0])
-        printf("it was salvaged before: see %s/" SALVAGE_REPORT "\n", x.aside);
+        printf("it was salvaged earlier; see %s/" SALVAGE_REPORT "\n", x.aside);
     return EXIT_STOPPED;
 }
 
@@ -275,7 +275,8 @@ static int retire(const char *directory, char *why)
     if (!error)
         error = lmdb_file_sync_directory(directory, why, REASON_BYTES);
     if (!error)
-        printf("%s: " DATA_FILE " is now " DATA_MOVED ", so that no broker serves it by mistake\n",
+        printf("%s: " DATA_FILE " was renamed to " DATA_MOVED
+               " so that no broker uses it by mistake\n",
                directory);
     return error;
 }
@@ -292,8 +293,8 @@ static int retire_origin(const struct restore *r, const char *data, char *why)
     if (now->id_high == then->id_high && now->ready == then->ready &&
         now->scheduled == then->scheduled && now->parked == then->parked)
         return retire(data, why);
-    printf("%s has changed since the backup; to keep that, restore it into an empty database "
-           "instead\n",
+    printf("%s has changed since the backup; to keep those changes, restore that directory into an "
+           "empty database instead\n",
            data);
     return 0;
 }
@@ -306,7 +307,7 @@ static int refuse_repeated_move(const char *source, char *why)
         return 0;
     snprintf(
         why, REASON_BYTES,
-        "the jobs of %.300s were moved to PostgreSQL already, or have always been there: start the "
+        "the jobs of %.300s were already moved to PostgreSQL, or have always been there; start the "
         "broker. If the database has lost them, see \"Going back in time\" in docs/postgres.md",
         source);
     return MUSTER_ENOTFOUND;
@@ -328,8 +329,8 @@ static int restore_to_database(struct restore *r, const struct config *c, char *
     folder_remove_data(folder); /* of a try that was killed */
     error = restore_run(r, why, REASON_BYTES);
     if (!error && shard_of(&r->found.verify) != c->shard && r->found.verify.id_high >> SHARD_BITS) {
-        snprintf(why, REASON_BYTES, "the jobs in %.300s have shard %u: give --shard %u", r->backup,
-                 shard_of(&r->found.verify), shard_of(&r->found.verify));
+        snprintf(why, REASON_BYTES, "the jobs in %.300s belong to shard %u; use --shard %u",
+                 r->backup, shard_of(&r->found.verify), shard_of(&r->found.verify));
         error = MUSTER_EINVAL;
     }
     if (!error)
@@ -366,7 +367,8 @@ static void print_restored(const struct restore *r, const struct config *c)
     printf("\n");
     unsigned shard = shard_of(&r->found.verify);
     if (shard && !c->store)
-        printf("its jobs have shard %u; start musterd with --shard %u\n", shard, shard);
+        printf("the restored jobs belong to shard %u; start musterd with --shard %u\n", shard,
+               shard);
 }
 
 int offline_restore(const struct config *c)

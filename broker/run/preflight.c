@@ -35,9 +35,10 @@ int preflight_check(struct preflight *ret, const struct config *c)
         for (size_t earlier = 0; earlier < i; earlier++) {
             if (!bind_check_overlap(&found[earlier], &found[i]))
                 continue;
-            snprintf(why, PREFLIGHT_REASON_BYTES,
-                     "cannot bind %s: the %s uses it too; give each its own address", endpoints[i],
-                     names[earlier]);
+            snprintf(
+                why, PREFLIGHT_REASON_BYTES,
+                "cannot bind %s: the %s uses the same address; give each socket its own address",
+                endpoints[i], names[earlier]);
             return fail(names[i], why);
         }
     }

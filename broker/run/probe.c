@@ -75,12 +75,14 @@ int probe_check_liveness(const char *data)
     }
     int64_t silent_ms = (int64_t)clock_ms() - heartbeat.l_start;
     if (silent_ms >= SILENT_MS) {
-        fprintf(stderr, "musterd: the broker of %s has given no sign of life for %lld s\n", data,
+        fprintf(stderr, "musterd: the broker using %s has been unresponsive for %lld s\n", data,
                 (long long)silent_ms / 1000);
         return EXIT_NOT_ALIVE;
     }
     if (heartbeat.l_len == PROBE_HANGS) {
-        fprintf(stderr, "musterd: the broker cannot store anything, because the disk of %s hangs\n",
+        fprintf(stderr,
+                "musterd: the broker cannot store anything because the disk holding %s is not "
+                "responding\n",
                 data);
         return EXIT_NOT_ALIVE;
     }

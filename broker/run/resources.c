@@ -94,7 +94,7 @@ static void look_at_descriptors(struct broker *b)
     if (full != b->full)
         log_write(full ? LEVEL_ERROR : LEVEL_INFO,
                   !full    ? "file descriptors are available again"
-                  : b->zap ? "file descriptors are running out; new connections are refused"
+                  : b->zap ? "file descriptors are running out; refusing new connections"
                            : "file descriptors are running out",
                   LOG_FIELDS(log_number("open", open), log_number("limit", b->max_descriptors)));
     b->full = full;
@@ -105,7 +105,8 @@ static void look_at_memory(struct broker *b)
     uint64_t used = resources_memory();
     if (used < b->max_memory || b->stopping)
         return;
-    log_write(LEVEL_ERROR, "the memory limit is reached; stopping to be restarted",
+    log_write(LEVEL_ERROR,
+              "memory limit reached; exiting so that the supervisor can restart the broker",
               LOG_FIELDS(log_number("bytes", used), log_number("limit", b->max_memory)));
     broker_begin_shutdown(b, EXIT_STORE);
 }
@@ -121,7 +122,7 @@ static void look_at_data(struct broker *b)
     if (there)
         b->data_inode = file.st_ino;
     snprintf(why, sizeof why,
-             "%.100s was deleted or replaced; do not stop the broker, but save its jobs with "
+             "%.100s was deleted or replaced; keep the broker running and save its jobs with "
              "muster backup",
              path);
     serving_set_problem(&b->serving, SERVING_COMMIT, there ? NULL : why);
@@ -129,9 +130,10 @@ static void look_at_data(struct broker *b)
 
 void resources_warn_no_wal(const char *reason)
 {
-    log_write(LEVEL_WARN,
-              "there is no write-ahead log, so acknowledgements are slower until the next start",
-              LOG_FIELDS(log_text("reason", reason)));
+    log_write(
+        LEVEL_WARN,
+        "there is no write-ahead log, so acknowledgements will be slower until the broker restarts",
+        LOG_FIELDS(log_text("reason", reason)));
 }
 
 /* Its commits are still in memory, but after a crash the data file would be refused. */
@@ -141,7 +143,7 @@ static void look_at_wal(struct broker *b)
         return;
     b->wal_inode = 0;
     store_thread_end_log(b->store);
-    resources_warn_no_wal(WAL_FILE " was deleted, replaced or cut short");
+    resources_warn_no_wal(WAL_FILE " was deleted, replaced or truncated");
 }
 
 uint64_t resources_deadline(const struct broker *b)

@@ -21,10 +21,12 @@ const char *slow_store_cause(const struct broker *b)
 static void warn(const struct broker *b, const struct health *health)
 {
     if (health->is_store_stalled)
-        log_write(LEVEL_WARN, "the store is stalled; nothing is acknowledged until its commit ends",
-                  LOG_FIELDS(log_number("commit_ms", health->slow_commit_ms),
-                             log_text("waiting_for", slow_store_cause(b)),
-                             log_text("data", b->config->data)));
+        log_write(
+            LEVEL_WARN,
+            "the store is stalled; nothing will be acknowledged until the current commit finishes",
+            LOG_FIELDS(log_number("commit_ms", health->slow_commit_ms),
+                       log_text("waiting_for", slow_store_cause(b)),
+                       log_text("data", b->config->data)));
     else
         log_write(LEVEL_WARN, "the store is slow: a commit took longer than commit-limit",
                   LOG_FIELDS(log_number("commit_ms", health->slow_commit_ms),

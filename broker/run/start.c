@@ -94,10 +94,10 @@ static int check_shard(const struct store *store, const struct config *c)
     char why[REASON_BYTES];
     if (!store_shard(store, &shard) || shard == c->shard)
         return EXIT_NOT_YET;
-    snprintf(
-        why, sizeof why,
-        "the jobs in %.300s have shard %u, but the setting says %u: set `shard: %u` (--shard %u)",
-        c->data, shard, (unsigned)c->shard, shard, shard);
+    snprintf(why, sizeof why,
+             "the jobs in %.300s belong to shard %u, but the configured shard is %u; set `shard: "
+             "%u` (--shard %u)",
+             c->data, shard, (unsigned)c->shard, shard, shard);
     return fail(EXIT_USAGE, "wrong shard", why);
 }
 
@@ -123,8 +123,8 @@ static void warn_of_other_store(const struct config *c)
     char why[REASON_BYTES];
     const char *text = NULL;
     if (c->new_store)
-        text =
-            "`new-store` lets a wrong setting hide your jobs; remove it once this store has jobs";
+        text = "with `new-store` set, a misconfigured store can hide your jobs; remove it once "
+               "this store has jobs";
     else if (c->store && folder_find_data(c->data, why, sizeof why) == 0)
         text = "the data directory has a data file, which is not used with `store`: if it has jobs "
                "that the database lacks, move them with musterd --restore; otherwise "
@@ -365,7 +365,7 @@ static int open_core(struct parts *p, const struct config *c)
     if (c->sql_views)
         error = sql_views_start(&b->sql_views, c, &b->serving);
     if (error)
-        return fail(EXIT_STORE, "cannot start the thread for the views of jobs", err_text(error));
+        return fail(EXIT_STORE, "cannot start the thread for the SQL views", err_text(error));
     b->now_ms = b->started_ms = b->second_ms = clock_ms();
     b->wall_ms = clock_wall_ms();
     int status = first_step(p);
@@ -399,16 +399,18 @@ static void say_shared(const struct broker *b, bool handed_over)
         log_write(LEVEL_WARN, "took over from another broker",
                   LOG_FIELDS(log_number("shard", b->config->shard)));
     else if (handed_over)
-        log_write(LEVEL_WARN, "no standby took over, so this broker serves again", LOG_NO_FIELDS);
-    log_write(LEVEL_INFO,
-              "disk_free_bytes is about the broker's own disk; monitor the database's disk as well",
-              LOG_FIELDS(log_text("data", b->config->data)));
+        log_write(LEVEL_WARN, "no standby took over, so this broker is serving again",
+                  LOG_NO_FIELDS);
+    log_write(
+        LEVEL_INFO,
+        "disk_free_bytes refers to the broker's own disk; monitor the database's disk as well",
+        LOG_FIELDS(log_text("data", b->config->data)));
 }
 
 static void distrust_copy(const struct config *c)
 {
     pg_invalidate_copy(c->data);
-    log_write(LEVEL_WARN, "the local copy is damaged; the next start recreates it",
+    log_write(LEVEL_WARN, "the local copy is damaged; it will be recreated at the next start",
               LOG_FIELDS(log_text("data", c->data)));
 }
 

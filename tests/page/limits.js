@@ -60,7 +60,7 @@ await runInBrowser(address, async page => {
     await press("Set limit");
     await row("at most 20 waiting").waitFor();
     await page.goBack();
-    await row("queue default refuses new jobs").waitFor();
+    await row("queue default is refusing new jobs").waitFor();
     await page.goForward();
     await press("Remove limit", row("at most 20 waiting"));
     await row("at most 20 waiting").waitFor({ state: "detached" });

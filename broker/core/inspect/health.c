@@ -37,13 +37,13 @@ void health_judge(const struct health_inputs *s, struct health *ret)
         int64_t ms;       /* unless it is 0 */
     } rows[HEALTH_REASONS] = {
         {"dispatch_stalled", s->undispatched_ms >= DISPATCH_MS,
-         "jobs are ready and workers are free, but no job was handed out for",
+         "jobs are ready and workers are free, but no job has been dispatched for",
          (int64_t)s->undispatched_ms},
-        {"store_stalled", ret->is_store_stalled, "the store hangs: a commit has been running for",
-         (int64_t)s->owed_ms},
+        {"store_stalled", ret->is_store_stalled,
+         "the store is not responding: a commit has been running for", (int64_t)s->owed_ms},
         {"commit_slow", was_slow, "the store is slow: a commit took", (int64_t)s->slow_ms},
         {"disk_reserve", s->refused_ago_ms < RECENT_MS,
-         "new jobs are refused: the disk is nearly full", 0},
+         "new jobs are being refused: the disk is nearly full", 0},
         {"clock_jumped", s->jump_ago_ms < JUMPED_MS, "the wall clock jumped by", s->jump_ms},
     };
     ret->count = 0;

@@ -38,15 +38,15 @@ const char *waits_text(enum waits_reason reason)
         [WAITS_PAUSED] = "its queue is paused",
         [WAITS_NO_WORKER] = "no worker that serves this queue handles this kind",
         [WAITS_DRAINED] =
-            "every worker that could run it is drained; undo that with muster workers resume",
+            "every worker that could run it is drained; resume one with muster workers resume",
         [WAITS_NO_CREDIT] = "all workers that could run it are busy",
         [WAITS_BEHIND] = "other jobs are ahead of it",
         [WAITS_RESTART] = "the broker restarted, and a worker may still be running it",
         [WAITS_CANNOT_START] =
-            "every worker that handles this kind failed to start it: muster workers says why",
-        [WAITS_APART] = "its workers are busy with jobs that have lost a worker repeatedly, which "
-                        "run apart to find the cause",
-        [WAITS_BATCH] = "it waits for its batches",
+            "every worker that handles this kind failed to start it; run muster workers to see why",
+        [WAITS_APART] = "its workers are busy with jobs that repeatedly lost their worker and are "
+                        "being isolated to find the cause",
+        [WAITS_BATCH] = "it is waiting for its batches",
     };
     return reason < WAITS_COUNT && texts[reason] ? texts[reason] : "";
 }

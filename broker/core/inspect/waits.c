@@ -60,7 +60,7 @@ static void explain_hold(const struct explainer *ex, const struct limit_row *row
     bool group = row->scope == LIMIT_OF_GROUP;
     set_explanation(
         ex, WAITS_HOLD, by,
-        "%s %.*s is held until %s%s%s; muster limit set %s--%s %.*s --hold 0s lifts that",
+        "%s %.*s is held until %s%s%s; muster limit set %s--%s %.*s --hold 0s lifts the hold",
         scope_name(row), SLICE_FMT(row->name), until, by ? " by job " : "", id,
         group ? "--queue QUEUE " : "", scope_name(row),
         SLICE_FMT(group ? slice_str("GROUP") : row->name));
@@ -72,9 +72,10 @@ static void explain_rate(const struct explainer *ex, const struct limit_row *row
     rate_format(row->limit.rate_count, row->limit.rate_period_ms, rate);
     if (next_ms > ex->core->wall_ms + SOON_MS)
         time_format(next_ms, next);
-    set_explanation(
-        ex, WAITS_RATE, 0, "%s %.*s starts jobs at a rate of %s%s%s; muster limit set raises it",
-        scope_name(row), SLICE_FMT(row->name), rate, *next ? ", the next at " : "", next);
+    set_explanation(ex, WAITS_RATE, 0,
+                    "%s %.*s has a rate limit of %s%s%s; raise it with muster limit set",
+                    scope_name(row), SLICE_FMT(row->name), rate,
+                    *next ? ", and the next job can start at " : "", next);
 }
 
 static void explain_concurrency(const struct explainer *ex, const struct limit_view *l)
@@ -84,15 +85,15 @@ static void explain_concurrency(const struct explainer *ex, const struct limit_v
     bool group = row->scope == LIMIT_OF_GROUP;
     if (most == 0)
         set_explanation(ex, WAITS_LIMIT, 0,
-                        "%s %.*s has a concurrency limit of 0; muster limit set raises it",
+                        "%s %.*s has a concurrency limit of 0; raise it with muster limit set",
                         scope_name(row), SLICE_FMT(row->name));
     else
-        set_explanation(ex, WAITS_LIMIT, 0,
-                        "%s %.*s %s %" PRIu64 " of %" PRIu32
-                        " job%s%s; wait for one to end, or raise the limit "
-                        "with muster limit set",
-                        scope_name(row), SLICE_FMT(row->name), group ? "has" : "runs", l->used,
-                        most, plural_suffix(most), group ? " ready or running" : "");
+        set_explanation(
+            ex, WAITS_LIMIT, 0,
+            "%s %.*s %s %" PRIu64 " of %" PRIu32
+            " job%s%s; wait for one to finish, or raise the limit with muster limit set",
+            scope_name(row), SLICE_FMT(row->name), group ? "has" : "is running", l->used, most,
+            plural_suffix(most), group ? " ready or running" : "");
 }
 
 /* Returns the limiter of the lane's queue or kind that holds its jobs back, or NULL. */
@@ -123,11 +124,10 @@ static bool explain_lane_limit(const struct explainer *ex, const struct lane *la
     else if (by->closed == WAITS_LIMIT)
         explain_concurrency(ex, &l);
     else
-        set_explanation(
-            ex, WAITS_LIMIT, 0,
-            "the broker restarted, and %s %.*s has a concurrency limit: nothing starts until the "
-            "workers have said what they run",
-            scope_name(&l.row), SLICE_FMT(l.row.name));
+        set_explanation(ex, WAITS_LIMIT, 0,
+                        "the broker restarted, and %s %.*s has a concurrency limit: no jobs start "
+                        "until the workers have reported their running jobs",
+                        scope_name(&l.row), SLICE_FMT(l.row.name));
     return true;
 }
 
@@ -162,7 +162,7 @@ static void explain_served_elsewhere(const struct explainer *ex, const struct la
 {
     struct slice queues = ex->whole ? format_queues_serving_kind(ex->core, lane) : SLICE_EMPTY;
     if (queues.len)
-        set_explanation(ex, WAITS_NO_WORKER, 0, "%s, which is served in %.*s",
+        set_explanation(ex, WAITS_NO_WORKER, 0, "%s; workers for this kind serve %.*s",
                         waits_text(WAITS_NO_WORKER), SLICE_FMT(queues));
 }
 
@@ -174,11 +174,10 @@ static void explain_reserved_slots(const struct explainer *ex, const struct lane
         const struct session *s = CONTAINER_OF(it, const struct session, hungry);
         if (!session_handles(s, lane) || session_queue_room(s, lane->queue) > 0)
             continue;
-        set_explanation(
-            ex, WAITS_NO_CREDIT, 0,
-            "the slots that queue %.*s may use are busy, and the free ones are for other queues; "
-            "muster workers shows them",
-            SLICE_FMT(lane->queue->name));
+        set_explanation(ex, WAITS_NO_CREDIT, 0,
+                        "all slots available to queue %.*s are busy, and the free slots are "
+                        "reserved for other queues; see muster workers",
+                        SLICE_FMT(lane->queue->name));
         return;
     }
 }
@@ -219,10 +218,12 @@ static bool explain_if_first_kind_stuck(const struct explainer *ex)
     bool limited = lane->number != ex->view->head.lane && by && by == lane->limiter;
     if (is_busy_lane_reason(reason) && !limited)
         return false;
-    (void)snprintf(what, sizeof what, "goes first, and is of kind %.*s: ", SLICE_FMT(lane->kind));
+    (void)snprintf(what, sizeof what,
+                   "must run first and is of kind %.*s: ", SLICE_FMT(lane->kind));
     explain_wait_behind_first(ex, what,
-                              is_busy_lane_reason(reason) ? "a limit or hold keeps that kind back"
-                                                          : waits_text(reason));
+                              is_busy_lane_reason(reason)
+                                  ? "that kind is blocked by a limit or hold"
+                                  : waits_text(reason));
     return true;
 }
 
@@ -234,13 +235,13 @@ static void explain_wait_behind_ordered_job(const struct explainer *ex)
     time_format(owner->due_ms, due);
     if (owner->state == JOB_PARKED)
         explain_wait_behind_first(
-            ex, "is parked: muster retry or muster parked delete lets the group go on", "");
+            ex, "is parked; unblock the group with muster retry or muster parked delete", "");
     else if (owner->state == JOB_CANCELLED)
-        explain_wait_behind_first(ex, "was cancelled, and has to stop first", "");
+        explain_wait_behind_first(ex, "was cancelled and must stop first", "");
     else if (owner->state == JOB_SCHEDULED)
-        explain_wait_behind_first(ex, "goes first, and its next attempt is at ", due);
+        explain_wait_behind_first(ex, "must run first, and its next attempt is at ", due);
     else if (!explain_if_first_kind_stuck(ex))
-        explain_wait_behind_first(ex, "is ready or running, and has to end first", "");
+        explain_wait_behind_first(ex, "is ready or running and must finish first", "");
 }
 
 /* Explains the wait when the group itself would let its first job start. */
@@ -255,7 +256,7 @@ static void explain_wait_for_turn(const struct explainer *ex, const struct lane 
         return;
     set_explanation(ex, WAITS_TURN, first ? 0 : g->first.id,
                     "group %.*s has %" PRIu64 " job%s ready or running, and %" PRIu64
-                    " in line; a free slot goes to the group with the fewest",
+                    " in line; the next free slot goes to the group with the fewest active jobs",
                     SLICE_FMT(g->name), g->state.active, plural_suffix(g->state.active),
                     g->state.blocked);
 }
@@ -280,11 +281,11 @@ static void explain_group(const struct explainer *ex, const struct lane *lane)
     else if (g->limit.capped && l.used >= g->limit.concurrency)
         explain_concurrency(ex, &l);
     else
-        set_explanation(ex, WAITS_GROUP, g->first.id == ex->view->id ? 0 : g->first.id,
-                        "group %.*s has %" PRIu64
-                        " job%s ready, running or stopping, and the next one is "
-                        "ordered, so it runs alone",
-                        SLICE_FMT(g->name), l.used, plural_suffix(l.used));
+        set_explanation(
+            ex, WAITS_GROUP, g->first.id == ex->view->id ? 0 : g->first.id,
+            "group %.*s has %" PRIu64
+            " job%s ready, running or stopping, and its next job is ordered and must run alone",
+            SLICE_FMT(g->name), l.used, plural_suffix(l.used));
 }
 
 /* ---- batches of jobs ---- */
@@ -319,7 +320,7 @@ static void explain_job_batch(const struct explainer *ex)
     if (b->parked)
         (void)snprintf(parked, sizeof parked, ", %s parked; see muster parked list --batch %.*s",
                        format_with_commas(b->parked).text, SLICE_FMT(name));
-    set_explanation(ex, WAITS_BATCH, 0, "it waits for %sbatch %.*s: %s of %s completed%s",
+    set_explanation(ex, WAITS_BATCH, 0, "it is waiting for %sbatch %.*s: %s of %s completed%s",
                     run_if == RUN_IF_FAILED  ? "a failure in "
                     : run_if == RUN_IF_ENDED ? "the end of "
                                              : "",
@@ -343,15 +344,15 @@ static void explain_step(const struct explainer *ex)
     struct slice named = others.len ? step->name : signal;
     if (step->type == STEP_SLEEP)
         set_explanation(ex, WAITS_SLEEP, 0,
-                        "it sleeps in step %.*s%s%s; muster signal skips the rest",
+                        "it is sleeping in step %.*s%s%s; wake it early with muster signal",
                         SLICE_FMT(step->name), before_time, until);
     else if (step->type == STEP_WAIT)
-        set_explanation(ex, WAITS_SIGNAL, 0, "it waits for %s %.*s%s%s; muster signal sends it",
-                        others.len ? "a signal of step" : "the signal", SLICE_FMT(named),
-                        before_time, until);
+        set_explanation(
+            ex, WAITS_SIGNAL, 0, "it is waiting for %s %.*s%s%s; send it with muster signal",
+            others.len ? "a signal for step" : "the signal", SLICE_FMT(named), before_time, until);
     else
         set_explanation(ex, WAITS_CALL, 0,
-                        "it waits for the jobs of step %.*s; see muster batch show %s/%" PRIu32
+                        "it is waiting for the jobs of step %.*s; see muster batch show %s/%" PRIu32
                         ".%" PRIu32,
                         SLICE_FMT(step->name), id, step->first_run, step->number);
 }

@@ -148,8 +148,8 @@ static void describe_transfer(const struct core *core, const struct streak *tran
     duration_format(TRANSFER_MAX_MS, limit);
     ret->code = "worker_link_slow";
     (void)snprintf(ret->text, sizeof ret->text,
-                   "%s has spent %s transferring a job or a result; a transfer starts over after "
-                   "%s, so use a faster link or smaller args and results",
+                   "%s has spent %s transferring a job or a result; transfers restart after %s, so "
+                   "use a faster link or smaller args and results",
                    who, format_age(core, transfer, age), limit);
 }
 

@@ -384,8 +384,9 @@ static void end_unwanted(struct core *core, struct job *job)
     bool failed = job->head.flags & JOB_AWAITED_FAILED;
     struct run_end end = {
         .code = slice_str(failed ? "batch_failed" : "not_needed"),
-        .message = slice_str(failed ? "a batch that it waited for can no longer complete"
-                                    : "it waited for a failure, and all its batches completed"),
+        .message =
+            slice_str(failed ? "a batch that the job was waiting for can no longer complete"
+                             : "the job was waiting for a failure, but all its batches completed"),
         .exit_status = -1};
     change_end(core, job, JOB_EV_DISCARD, &end);
 }

@@ -403,8 +403,8 @@ void drain_tell(struct core *core, const struct session *s, uint64_t after)
     if (topic != TOPIC_WORKER_DRAINING)
         return;
     char text[40];
-    int len = snprintf(text, sizeof text, "%u job%s still run%s", s->out, s->out == 1 ? "" : "s",
-                       s->out == 1 ? "s" : "");
+    int len = snprintf(text, sizeof text, "%u job%s %s still running", s->out,
+                       s->out == 1 ? "" : "s", s->out == 1 ? "is" : "are");
     a->event.text = core_copy(core, after, slice_of(text, (size_t)len));
 }
 

@@ -23,8 +23,9 @@ static const char *describe_user(struct core *core, const char *what, struct sli
     char *text = core_memory(core, 0, REFUSAL_BYTES);
     if (!text)
         return remedy;
-    (void)snprintf(text, REFUSAL_BYTES, "the %s %.*s uses the queue; %s, or give it another queue",
-                   what, SLICE_FMT(name), remedy);
+    (void)snprintf(text, REFUSAL_BYTES,
+                   "the queue is in use by %s %.*s; %s, or assign it to another queue", what,
+                   SLICE_FMT(name), remedy);
     return text;
 }
 
@@ -76,7 +77,8 @@ static bool refuse_if_needed(struct core *core, const struct op *op, const struc
     else if (user)
         refuse(core, r, MUSTER_EINUSE, user);
     else if (is_active(core, q, op->queue_empty.since))
-        refuse(core, r, MUSTER_EINUSE, "the queue has just been used; try again when it is idle");
+        refuse(core, r, MUSTER_EINUSE,
+               "the queue was in use a moment ago; try again when it is idle");
     else
         return false;
     return true;

@@ -266,7 +266,7 @@ void core_on_schedule_file(struct core *core, const struct event *e)
         return;
     struct scheduler *before = find_scheduler(core, e->route);
     if (before && !list_empty(&before->waiting_link))
-        reply_to_scheduler(core, before, MUSTER_ESTATE, "it was asked again");
+        reply_to_scheduler(core, before, MUSTER_ESTATE, "superseded by a newer request");
     struct source *s = find_or_create_source(core, e);
     struct scheduler *r = s ? register_scheduler(core, e, s) : NULL;
     if (!r)
@@ -290,7 +290,7 @@ void schedule_files_answer_waiting(struct core *core)
         r->refused = has_peer_with_newer_file(core, r);
         if (r->refused)
             reply_to_scheduler(core, r, MUSTER_ESTATE,
-                               "another scheduler has a newer file of this source");
+                               "another scheduler has a newer file for this source");
         else if (has_current_file(r) || core_serving_ms(core) >= r->until)
             make_file_current_and_reply(core, r);
     }

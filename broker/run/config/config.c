@@ -132,7 +132,8 @@ int config_check(const struct config *c, char *why, size_t why_size)
         char lease[DURATION_TEXT_BYTES], heartbeat[DURATION_TEXT_BYTES];
         duration_format(c->lease, lease);
         duration_format(c->heartbeat, heartbeat);
-        snprintf(why, why_size, "lease must be at least 3 times heartbeat: %s is too short for %s",
+        snprintf(why, why_size,
+                 "lease must be at least 3 times heartbeat: %s is too short for a heartbeat of %s",
                  lease, heartbeat);
         return MUSTER_EINVAL;
     }
@@ -145,7 +146,7 @@ int config_check(const struct config *c, char *why, size_t why_size)
     }
     if (c->sql_views && !c->store) {
         snprintf(why, why_size,
-                 "sql-views shows jobs in the database of `store`, which is not set: the jobs are "
+                 "sql-views requires a PostgreSQL database, but `store` is not set: the jobs are "
                  "in the data directory");
         return MUSTER_EINVAL;
     }

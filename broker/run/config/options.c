@@ -30,7 +30,8 @@ enum {
 static const struct flag own_flags[FIRST_SETTING] = {
     [CODE_CONFIG] = {"config", 0, "FILE", .about = "read settings from this YAML file"},
     [CODE_CHECK] = {"check-config", 0, "FILE", .about = "check the file and exit"},
-    [CODE_ONLY_CHECK] = {"only-check", .about = "check the file, variables and options, and exit"},
+    [CODE_ONLY_CHECK] = {"only-check",
+                         .about = "check the config file, environment and options, and exit"},
     [CODE_VERIFY] = {"verify",
                      .about = "check every record of the data directory or a backup, and exit"},
     [CODE_COMPACT] = {"compact", .about = "shrink the data file to fit its contents, and exit"},
@@ -42,8 +43,8 @@ static const struct flag own_flags[FIRST_SETTING] = {
                                "the database, or back from postgresql://..."},
     [CODE_MIGRATE] = {"migrate",
                       .about = "prepare the --store database for this version, and exit"},
-    [CODE_PROBE] = {"probe", .about = "exit with 0 if the broker that uses the data directory is "
-                                      "alive, even as a standby, and with 1 otherwise"},
+    [CODE_PROBE] = {"probe", .about = "exit with status 0 if the broker using the data directory "
+                                      "is alive (even as a standby), or 1 otherwise"},
 };
 
 static const char about[] =
@@ -108,15 +109,15 @@ static enum flags_result read_flags(struct flags *flags, int argc, char **argv, 
 }
 
 #define PASSWORD_ADVICE                                                                            \
-    "ps shows everybody the password in it; leave it out, and put it into a file that PGPASSFILE " \
-    "names (host:port:database:user:password)"
+    "the password is visible to all users in ps; move it to the file named by PGPASSFILE "         \
+    "(host:port:database:user:password)"
 
 /* Every user of the machine can see the options of a process. */
 static int check_password(const struct setting *setting, const char *value)
 {
     if (setting->kind != SETTING_ADDRESS || !value || !pg_has_password(value))
         return 0;
-    return complain("--store: " PASSWORD_ADVICE ", or set `store` in the file of --config");
+    return complain("--store: " PASSWORD_ADVICE ", or set `store` in the --config file");
 }
 
 /* Applies defaults, file, environment and options; later ones override earlier ones. */
@@ -159,19 +160,18 @@ static int check_task(const struct config *c, const struct flags *flags)
         return complain(
             "use only one of --verify, --compact, --salvage, --restore, --migrate and --probe");
     if (given[CODE_MIGRATE] && !c->store)
-        return complain("--migrate prepares a database: say which with --store");
+        return complain("--migrate requires a database; specify one with --store");
     if (config_restores_database(c) && pg_has_password(c->restore))
         return complain("--restore: " PASSWORD_ADVICE);
     if (config_restores_database(c) && c->store)
-        return complain("--restore moves the jobs of a database to the data directory: remove "
+        return complain("--restore from a database moves its jobs to the data directory; remove "
                         "`store` from the settings");
     if (given[CODE_SALVAGE] && c->store)
-        return complain("--salvage is not needed with `store`: the jobs are in PostgreSQL, and a "
-                        "broker fetches a damaged local copy again when it starts");
+        return complain("--salvage is not needed with `store`: the jobs are in PostgreSQL, and the "
+                        "broker rebuilds a damaged local copy at startup");
     if (offline && c->store)
-        return complain(
-            "--verify and --compact are for a data directory, and `store` says that the "
-            "jobs are in PostgreSQL");
+        return complain("--verify and --compact apply only to a data directory, but `store` is "
+                        "set, so the jobs are in PostgreSQL");
     return 0;
 }
 

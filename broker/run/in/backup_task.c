@@ -120,7 +120,7 @@ static int begin(struct backup_task *t, struct store_thread *store, const struct
     int error = pthread_create(&t->thread, NULL, run, t);
     t->phase = error ? PHASE_NONE : PHASE_RUNNING;
     if (!error)
-        log_write(LEVEL_INFO, "backup begins", LOG_FIELDS(log_text("directory", t->directory)));
+        log_write(LEVEL_INFO, "backup started", LOG_FIELDS(log_text("directory", t->directory)));
     return error ? MUSTER_EIO : 0;
 }
 
@@ -245,8 +245,8 @@ static void join(struct broker *b, struct backup_task *t)
     b->damaged = t->error == MUSTER_EDAMAGED;
     if (b->damaged && b->config->store)
         snprintf(t->why, sizeof t->why,
-                 "the broker's copy of the database is damaged: repeat the backup when the broker "
-                 "has started again, with a new copy");
+                 "the broker's copy of the database is damaged; retry the backup after the broker "
+                 "has restarted with a new copy");
     if (t->backup.fatal)
         b->exit_code = EXIT_STORE; /* only a restart makes it acknowledge anything again */
 }

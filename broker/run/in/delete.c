@@ -30,7 +30,7 @@ int translate_delete(struct translation *r)
 {
     const struct msg_delete *m = &r->msg->delete;
     if (!m->ids.len)
-        return record_refusal(r, MUSTER_EINVAL, "DELETE needs ids");
+        return record_refusal(r, MUSTER_EINVAL, "DELETE requires ids");
     about_ids(r, "delete finished", m->ids);
     if (m->queues.count)
         narrow_access(r, &m->queues);

@@ -17,7 +17,7 @@ static void reply_with_refusal(struct broker *b, const struct action *a, struct 
                        ? "does not exist; a batch is kept for 24 hours after its last job"
                    : error == MUSTER_EDENIED
                        ? "belongs to a queue that this key has no access to"
-                       : "has not kept all results, because the disk was nearly full");
+                       : "is missing some results because the disk was nearly full");
     apply_reply(b, a->route, a->request, error, text);
 }
 

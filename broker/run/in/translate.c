@@ -16,7 +16,7 @@ void about_ids(struct translation *r, const char *verb, struct slice ids)
     if (ids.len == 8)
         set_audit_text(r, "%s %s", verb, first);
     else
-        set_audit_text(r, "%s %zu jobs, the first %s", verb, ids.len / 8, first);
+        set_audit_text(r, "%s %zu jobs, starting with %s", verb, ids.len / 8, first);
 }
 
 /* Describes jobs by ID, or by filter. */
@@ -103,7 +103,8 @@ int take_cancel(struct translation *r)
     about_jobs(r, "cancel", cancel->ids, cancel->queue, cancel->kind, cancel->group_key,
                cancel->batch);
     if ((cancel->ids.len != 0) == (cancel->all != 0))
-        return record_refusal(r, MUSTER_EINVAL, "CANCEL needs either ids or a filter, not both");
+        return record_refusal(r, MUSTER_EINVAL,
+                              "CANCEL requires either ids or a filter, but not both");
     if (cancel->all && cancel->unless_running)
         return record_refusal(r, MUSTER_EINVAL,
                               "unless_running requires ids; with a filter, use state instead");
@@ -221,7 +222,8 @@ int take_parked(struct translation *r)
     about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind,
                parked->group_key, parked->batch);
     if ((parked->ids.len != 0) == (parked->all != 0))
-        return record_refusal(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
+        return record_refusal(r, MUSTER_EINVAL,
+                              "PARKED requires either ids or a filter, but not both");
     if (parked->all && parked->action == PARKED_RUN_DELAYED)
         return record_refusal(r, MUSTER_EINVAL,
                               "to run delayed jobs now, select them by ID, not with a filter");
@@ -317,8 +319,8 @@ static int check_sender(struct translation *r, const struct row *row)
                               "this key was removed from the broker's keys file");
     if (!(key->roles & row->roles))
         return record_refusal(r, MUSTER_EDENIED,
-                              "the key %s has the role %s, which may not do this (%s)", key->name,
-                              principal_role(key), msg_type_name(r->msg->type));
+                              "the key %s has the role %s, which does not permit this request (%s)",
+                              key->name, principal_role(key), msg_type_name(r->msg->type));
     if (row->whole && !access_is_whole(&key->access))
         return record_refusal(r, MUSTER_EDENIED,
                               "the key %s is restricted to some queues, but this request requires "

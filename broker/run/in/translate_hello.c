@@ -9,7 +9,7 @@ static int check_version(struct translation *r, const struct msg_hello *hello)
     if (hello->version_min <= PROTOCOL_VERSION && hello->version_max >= PROTOCOL_VERSION)
         return 0;
     return record_refusal(
-        r, MUSTER_EVERSION, "this broker speaks version %d, the peer speaks %u to %u",
+        r, MUSTER_EVERSION, "this broker speaks version %d, but the peer speaks %u to %u",
         PROTOCOL_VERSION, (unsigned)hello->version_min, (unsigned)hello->version_max);
 }
 
@@ -59,8 +59,9 @@ static int check_weights(struct translation *r, struct slice weights)
     for (size_t i = 0; i < weights.len / 4; i++) {
         uint32_t weight = slice_u32_at(weights, i);
         if (weight == 0 || weight > WEIGHT_MAX)
-            return record_refusal(r, MUSTER_EINVAL, "weights: a queue's weight is 1 to %d, not %u",
-                                  WEIGHT_MAX, weight);
+            return record_refusal(r, MUSTER_EINVAL,
+                                  "weights: a queue's weight must be 1 to %d, not %u", WEIGHT_MAX,
+                                  weight);
     }
     return 0;
 }
@@ -75,8 +76,8 @@ static int check_queue_slots(struct translation *r, struct slice queue_slots)
     }
     if (own + shares > r->event->worker_hello.slots)
         return record_refusal(r, MUSTER_EINVAL,
-                              "queue_slots: `slots` must include them, and at least one "
-                              "more if a queue has none");
+                              "queue_slots: `slots` must be at least their sum, plus one if any "
+                              "queue has no slots of its own");
     return 0;
 }
 

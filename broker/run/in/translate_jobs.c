@@ -19,7 +19,7 @@ static int check_args(struct translation *r, const struct msg_submit *submit)
         if (len > max)
             return record_refusal(
                 r, MUSTER_ETOOBIG,
-                "args: job %u of the message has %u bytes; the limit is %u (max-payload)", i, len,
+                "args: job %u of the message is %u bytes; the limit is %u (max-payload)", i, len,
                 max);
         if (wire_value_check(slice_of(at, len)))
             return record_refusal(r, MUSTER_EINVAL,
@@ -37,7 +37,7 @@ static int check_keys(struct translation *r, const char *field, struct slice len
         struct slice key = column_shift(&lengths, &keys);
         if (key.len && !utf8_is_text(key))
             return record_refusal(r, MUSTER_EINVAL,
-                                  "%s: the key of job %u is not UTF-8 without NUL", field, i);
+                                  "%s: the key of job %u must be UTF-8 without NUL", field, i);
     }
     return 0;
 }
@@ -96,10 +96,11 @@ static int take_batch_options(struct translation *r, const struct msg_submit *m)
     if (m->after.len && job_batch_names_check(m->after, why))
         return record_refusal(r, MUSTER_EINVAL, "after: %s", why);
     if (m->source && !m->batch.len && job_batch_names_count(m->after) != 1)
-        return record_refusal(r, MUSTER_EINVAL, "source needs batch, or exactly one name in after");
+        return record_refusal(r, MUSTER_EINVAL,
+                              "source requires batch, or exactly one name in after");
     if (m->position && !m->source)
-        return record_refusal(r, MUSTER_EINVAL, "position needs source");
-    return m->seal && !m->batch.len ? record_refusal(r, MUSTER_EINVAL, "seal needs batch") : 0;
+        return record_refusal(r, MUSTER_EINVAL, "position requires source");
+    return m->seal && !m->batch.len ? record_refusal(r, MUSTER_EINVAL, "seal requires batch") : 0;
 }
 
 /* Groups, order and unique keys. */
@@ -202,7 +203,8 @@ static int take_details(struct translation *r, const struct msg_results *results
         uint32_t len = slice_u32_at(results->detail_lengths, i);
         struct msg_detail detail = {0};
         if (len && wire_decode_detail(slice_of(at, len), &detail))
-            return record_refusal(r, MUSTER_EPROTO, "details: that of job %u is malformed", i);
+            return record_refusal(r, MUSTER_EPROTO, "details: the entry for job %u is malformed",
+                                  i);
         take_detail(&detail, &details[i]);
         at += len;
     }
@@ -219,10 +221,12 @@ static int check_results(struct translation *r, const struct msg_results *result
         if (len > max)
             return record_refusal(
                 r, MUSTER_ETOOBIG,
-                "results: that of job %u has %u bytes; the limit is %u (max-payload)", i, len, max);
+                "results: the result of job %u is %u bytes; the limit is %u (max-payload)", i, len,
+                max);
         if (len && wire_value_check(slice_of(at, len)))
             return record_refusal(r, MUSTER_EINVAL,
-                                  "results: that of job %u is not one msgpack value", i);
+                                  "results: the result of job %u is not exactly one msgpack value",
+                                  i);
         at += len;
     }
     return 0;

@@ -55,8 +55,8 @@ static int check_limit_values(struct translation *r, const struct msg_limit_set 
         return record_refusal(r, MUSTER_EINVAL, "nothing to set or unset");
     if (m->has & RATE_BITS && (!m->rate_count || !m->rate_period_ms))
         return record_refusal(r, MUSTER_EINVAL,
-                              "rate: needs a count and a period, both above 0; to stop jobs from "
-                              "starting, set the concurrency to 0");
+                              "rate: requires a count and a period, both greater than 0; to stop "
+                              "jobs from starting, set the concurrency to 0");
     if (m->has & BIT(burst) && !m->burst)
         return record_refusal(r, MUSTER_EINVAL, "burst: must be at least 1");
     if (m->has & BIT(max_waiting) && !m->max_waiting)

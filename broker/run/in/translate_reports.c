@@ -12,7 +12,7 @@ int translate_progress(struct translation *r)
         uint32_t len = slice_u32_at(m->text_lengths, i);
         if (len && !utf8_is_text(slice_of(at, len)))
             return record_refusal(r, MUSTER_EINVAL,
-                                  "texts: that of job %u is not UTF-8 without NUL", i);
+                                  "texts: the text for job %u must be UTF-8 without NUL", i);
         at += len;
     }
     r->event->progress.jobs =
@@ -39,7 +39,8 @@ int translate_checkpoint(struct translation *r)
         uint32_t len = slice_u32_at(m->lengths, i);
         if (wire_value_check(slice_of(at, len)))
             return record_refusal(r, MUSTER_EINVAL,
-                                  "values: that of job %u is not one msgpack value", i);
+                                  "values: the value for job %u is not exactly one msgpack value",
+                                  i);
         at += len;
     }
     r->event->checkpoint.jobs =

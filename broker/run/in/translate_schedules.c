@@ -82,8 +82,8 @@ static int take_job(struct translation *r, const struct msg_schedule *m, uint32_
         return error;
     if (def->args.len > max_payload)
         return record_refusal(r, MUSTER_ETOOBIG,
-                              "args: %zu bytes, more than max-payload allows: %u", def->args.len,
-                              max_payload);
+                              "args: %zu bytes exceeds the limit of %u (max-payload)",
+                              def->args.len, max_payload);
     if (wire_value_check(def->args))
         return record_refusal(r, MUSTER_EINVAL, "args: not exactly one msgpack value");
     return 0;
@@ -237,7 +237,7 @@ int take_notice(struct translation *r)
         return error;
     if (m->text.len == 0 || has_control(m->text))
         return record_refusal(r, MUSTER_EINVAL,
-                              "text: one line without control characters, and not empty");
+                              "text: must be a single non-empty line without control characters");
     return 0;
 }
 
@@ -281,7 +281,7 @@ static int check_item(struct translation *r, uint32_t i)
     if (!nominal_fits(e->fire.mode, ask, nominal_ms, first_ms || count))
         return record_refusal(r, MUSTER_EINVAL,
                               "nominals_ms: entry %u, %" PRIu64
-                              ", does not fit the mode and the entry's ask and count",
+                              ", is inconsistent with the mode and the entry's ask and count",
                               i, nominal_ms);
     return 0;
 }
@@ -302,7 +302,7 @@ int take_fire(struct translation *r)
     e->fire.counts = m->counts;
     if ((m->mode == FIRE_DUE) != (m->previous_ms.len != 0))
         return record_refusal(r, MUSTER_EINVAL, "previous_ms: %s",
-                              m->mode == FIRE_DUE ? "missing" : "what has no order has none");
+                              m->mode == FIRE_DUE ? "missing" : "not allowed in this mode");
     for (uint32_t i = 0; i < m->count; i++) {
         int error = check_item(r, i);
         if (error)

@@ -15,7 +15,7 @@ static void fill_step_event(struct translation *r, const struct step_request *re
 
 static int check_run_number(struct translation *r, uint64_t run)
 {
-    return run > 0 ? 0 : record_refusal(r, MUSTER_EINVAL, "run: the number of a run is at least 1");
+    return run > 0 ? 0 : record_refusal(r, MUSTER_EINVAL, "run: must be at least 1");
 }
 
 /* Returns what is wrong with the step's outcome or signals, or NULL. */
@@ -45,7 +45,7 @@ static int check_step_content(struct translation *r, const struct step_request *
                               "name: " STEP_KEYS_NAME " is reserved; use another");
     if (step->value.len > max)
         return record_refusal(r, MUSTER_ETOOBIG,
-                              "step %.*s: its value has %zu bytes; the limit is %u (max-payload)",
+                              "step %.*s: its value is %zu bytes; the limit is %u (max-payload)",
                               SLICE_FMT(step->name), step->value.len, max);
     const char *why = find_problem(step);
     return why ? record_refusal(r, MUSTER_EINVAL, "step %.*s: %s", SLICE_FMT(step->name), why) : 0;

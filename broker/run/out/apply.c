@@ -518,7 +518,8 @@ void apply_no_failure_handler(struct broker *b, const struct action *a)
     (void)b;
     job_id_format(a->number, id);
     log_write(
-        LEVEL_WARN, "a job gets no failure handler; if it is parked, retry it later",
+        LEVEL_WARN,
+        "cannot create the failure handler for a job; if the job is parked, retry it later",
         LOG_FIELDS(log_text("job", id), log_text("reason", ignore_reason_text(WHY_LANES_FULL))));
 }
 
@@ -526,8 +527,8 @@ void apply_unserved(struct broker *b, const struct action *a)
 {
     (void)b;
     log_write(LEVEL_WARN,
-              "no worker handles this kind in this queue; submit its jobs where it is served, or "
-              "start a worker with this --queue",
+              "no worker handles this kind in this queue; submit these jobs to a queue where the "
+              "kind is handled, or start a worker with this --queue",
               LOG_FIELDS({.key = "kind", .text = a->event.kind},
                          {.key = "queue", .text = a->event.queue},
                          {.key = "served_in", .text = a->event.text}));

@@ -70,7 +70,7 @@ static bool may_log(struct broker *b)
     if (quota_take(&b->schedule_lines, LINES_PER_S, b->now_ms))
         return true;
     if (b->schedule_lines.refused == 1)
-        log_write(LEVEL_INFO, "more schedule changes in this second were not logged",
+        log_write(LEVEL_INFO, "not logging further schedule changes for the rest of this second",
                   LOG_NO_FIELDS);
     return false;
 }

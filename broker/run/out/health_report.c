@@ -49,7 +49,7 @@ static void add_unhealthy_reasons(struct findings *f, const struct broker *b,
         add_finding(f, "database_away", "%s", outage_reason(b));
     else if (intake->stopped_ms >= STOPPED_MS && outage_ms_since_end(b) >= STOPPED_MS)
         add_finding(f, "sql_jobs_stopped",
-                    "jobs from SQL have not been taken for %" PRIu64 " s: %s",
+                    "no jobs from SQL have been picked up for %" PRIu64 " s: %s",
                     intake->stopped_ms / 1000, intake->why);
     for (uint32_t i = 0; i < health.count; i++) {
         const struct health_reason *reason = &health.reasons[i];
@@ -71,15 +71,15 @@ static void add_standby_and_inbox_warnings(struct findings *f, const struct brok
     if (keys)
         add_finding(f, keys->code, "%s", keys->text);
     if (b->serving.stood_by && !b->config->alone && served_ms < TOOK_OVER_MS)
-        add_finding(f, "took_over", "this broker took over from another one %" PRIu64 " s ago",
+        add_finding(f, "took_over", "this broker took over from another broker %" PRIu64 " s ago",
                     served_ms / 1000);
     if (intake->oldest_ms >= WAITING_MS)
         add_finding(f, "sql_jobs_wait",
                     "a job from SQL has been waiting in muster.inbox for %" PRIu64 " s",
                     intake->oldest_ms / 1000);
     if (intake->refused)
-        add_finding(f, "sql_jobs_refused", "%" PRIu64 " %s refused: muster.inbox has the reason",
-                    intake->refused,
+        add_finding(f, "sql_jobs_refused",
+                    "%" PRIu64 " %s refused; see muster.inbox for the reason", intake->refused,
                     intake->refused == 1 ? "job from SQL was" : "jobs from SQL were");
 }
 
@@ -98,8 +98,8 @@ static void add_refusing_queues_warning(struct findings *f, const char *code,
     if (queues.count > 1)
         (void)snprintf(others, sizeof others, " (and %" PRIu32 " more)", queues.count - 1);
     if (queues.count)
-        add_finding(f, code, "queue %.*s%s refuses new jobs: %s", SLICE_FMT(queues.first), others,
-                    why);
+        add_finding(f, code, "queue %.*s%s is refusing new jobs: %s", SLICE_FMT(queues.first),
+                    others, why);
 }
 
 static void count_refusing_queue(struct refusing_queues *queues, struct slice name)
@@ -137,8 +137,8 @@ static void add_retention_warning(struct findings *f, const struct broker *b)
     duration_format(reach_ms < 1000 ? reach_ms : reach_ms / 1000 * 1000, reach);
     duration_format(cut->retain_for_ms, retain_for);
     add_finding(f, "retention_cut_short",
-                "a finished job was deleted before its retain_for of %s was over, because the "
-                "history is full and reaches back only %s; raise %s",
+                "a finished job was deleted before its retain_for of %s expired, because the "
+                "history is full and goes back only %s; raise %s",
                 retain_for, reach, cut->by_bytes ? "retain-bytes" : "retain-jobs");
 }
 

@@ -67,7 +67,7 @@ class Health(Case):
         self.cluster.start_worker(kinds={"bad": "exit 65"}, queues=["mail"])
         self.submit("nobody")
         self.wait_state(self.submit("bad", "--queue=mail"), "parked")
-        self.assertRegex(self.warnings()["parked_full"], "^queue mail refuses new jobs")
+        self.assertRegex(self.warnings()["parked_full"], "^queue mail is refusing new jobs")
         self.cluster.restart_broker(parked_bytes=1)
         answer = self.muster("health")
         self.assertEqual(answer.out, "healthy\n")
@@ -88,7 +88,7 @@ class Health(Case):
         self.assertEqual(self.json("health"), WELL)
         for _ in range(3):
             self.finish_job(meta, "--retain-for=1d")
-        text = rf"a finished job .* retain_for of 1d .* reaches back only \w+; raise {setting}"
+        text = rf"a finished job .* retain_for of 1d .* goes back only \w+; raise {setting}"
         answer = self.muster("health")
         self.assertEqual(answer.out, "healthy\n")
         self.assertRegex(answer.err, f"warning: retention_cut_short: {text}\n")
@@ -98,7 +98,7 @@ class Health(Case):
         clock.set(clock.now() + 601)
         self.assertNotIn("retention_cut_short", self.cluster.muster("health").err)
         self.finish_job(meta)
-        self.assertRegex(self.cluster.muster("health").err, r"reaches back only 1\dm")
+        self.assertRegex(self.cluster.muster("health").err, r"goes back only 1\dm")
         wait_for(lambda: log().count(f"raise {setting}") == 2, log)
 
     def test_retain_jobs_cuts_retain_for_short(self):

@@ -103,7 +103,7 @@ class Pages(Salvaging):
             if struct.unpack_from("Q2xH", data, page * PAGE) == (page, 1):
                 data = with_block_zeroed(data, page * PAGE, PAGE)
         self.salvage_and_check(mdb=data)
-        self.assertIn("nothing is lost", self.said)
+        self.assertIn("nothing was lost", self.said)
 
     def test_nor_does_a_meta_page(self):
         for index, at in ((0, 0), (1, 0), (0, 20), (1, 20)):

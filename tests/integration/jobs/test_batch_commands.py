@@ -51,7 +51,7 @@ class Commands(Case):
         self.assertRegex(self.muster("batch", "show", "import-17").out,
                          rf"(?s)state +parked\n.*\n{parked['id']} +user.import +default +parked\n")
         self.assertRegex(self.muster("show", report).out,
-                         r"(?s)\nafter +import-17\n.*\nwaits +batch\n +it waits for batch "
+                         r"(?s)\nafter +import-17\n.*\nwaits +batch\n +it is waiting for batch "
                          r"import-17: 2 of 3 completed, 1 parked; see muster parked list --batch "
                          r"import-17\n")
         [queue] = self.json("queues")
@@ -95,7 +95,7 @@ class Commands(Case):
         self.cluster.restart_broker(disk_reserve="1000000GiB", restart_grace="1ms")
         self.start_worker("worker")
         self.assertEqual(self.json("wait", "--batch=b")["results_dropped"], 1)
-        self.assertIn("not kept all results", self.muster("batch", "results", "b", status=5).err)
+        self.assertIn("missing some results", self.muster("batch", "results", "b", status=5).err)
         self.muster("wait", wire.id_text(job))
         self.muster_soon("timed out waiting for the batch", "wait", "--batch=half")
 
@@ -134,8 +134,8 @@ class Questions(KeyCase):
             self.assertEqual(limited.ask(symbol, name="b/2")[1].code, "denied")
         self.assertEqual([client.jobs([waiter])[waiter]["waits"]["text"]
                           for client in (admin, limited)],
-                         ["it waits for batch b/2: 0 of 1,001 completed",
-                          "it waits for its batches"])
+                         ["it is waiting for batch b/2: 0 of 1,001 completed",
+                          "it is waiting for its batches"])
         self.assertEqual([len(client.ask("BATCHES", name="b/1")[0][0]["held_by"])
                           for client in (admin, limited)], [10, 6])
         limited.ask("CANCEL", all=1, batch="c*")

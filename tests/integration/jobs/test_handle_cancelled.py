@@ -100,7 +100,7 @@ class Running(Handled):
     def assert_handlers_wait(self) -> None:
         self.assert_handled(dict.fromkeys(self.jobs, "cancelled"))
         for handler in self.handlers():
-            self.assertIn("has to stop first", self.muster("show", handler["id"]).out)
+            self.assertIn("must stop first", self.muster("show", handler["id"]).out)
 
     def assert_handlers_run(self) -> None:
         self.cluster.start_worker(kinds={"undo": "cat"})

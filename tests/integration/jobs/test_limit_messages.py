@@ -54,8 +54,8 @@ class Limits(KeyCase):
                 ({"queue": "q", "rate_count": 5}, "a count and a period"),
                 ({"queue": "q", "rate_count": 0, "rate_period_ms": 1}, "concurrency to 0"),
                 ({"queue": "q", "burst": 0, **RATE}, "at least 1"),
-                ({"queue": "q", "burst": 5, "concurrency": 1}, "a burst needs a rate"),
-                ({"queue": "q", "group_key": "g", "burst": 5}, "a burst needs a rate"),
+                ({"queue": "q", "burst": 5, "concurrency": 1}, "a burst requires a rate"),
+                ({"queue": "q", "group_key": "g", "burst": 5}, "a burst requires a rate"),
                 ({"queue": "q", "each_group": 1, "hold_ms": 5}, "hold the queue instead")):
             with self.subTest(fields=fields):
                 self.admin.send("LIMIT_SET", 9, **fields)

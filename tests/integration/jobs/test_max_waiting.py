@@ -41,7 +41,8 @@ class MaxWaiting(Case):
         self.assertEqual(self.submit("k", "2", "--unique=u", "--debounce=1h"), unique)
         self.assertEqual(self.show(unique)["args"], 2)
         self.submit("k", "--queue=other")
-        self.assertRegex(self.health_warnings()["queue_full"], "^queue default refuses new jobs")
+        self.assertRegex(self.health_warnings()["queue_full"],
+                         "^queue default is refusing new jobs")
         self.muster("cancel", keyed)
         self.assertEqual(self.health_warnings(), {})
         self.assertFalse(self.json("submit", "k", "--idempotency-key=b")["duplicate"])

@@ -56,7 +56,7 @@ class Shown(Asking, Case):
         first, second = self.submit_to_groups("q", "order:17", "order:17", ordered=1,
                                               max_attempts=3)
         self.assertWaitsForReason(second, "group",
-                                  "^job ID of group order:17 goes first, and is of kind k: "
+                                  "^job ID of group order:17 must run first and is of kind k: "
                                   "no worker that serves this queue handles this kind$", first)
         worker = self.connect_worker("q", 1)
         run = worker.jobs(1)
@@ -69,7 +69,7 @@ class Shown(Asking, Case):
         worker.results(2, worker.jobs(1), wire.PARKED)
         worker.expect("RESULTS_ACK")
         self.assertWaitsForReason(second, "group",
-                                  "^job ID of group order:17 is parked: .*muster parked delete",
+                                  "^job ID of group order:17 is parked; .*muster parked delete",
                                   first)
         self.muster("pause", "q")
         self.assertWaitsForReason(second, "paused", "its queue is paused")
@@ -82,9 +82,11 @@ class Shown(Asking, Case):
         blocked = self.list_job_ids(queue="q", state="scheduled")
         self.assertWaitsForReason(last, "turn",
                                   f"^group a has {5 - len(blocked)} jobs? ready or running, "
-                                  f"and {len(blocked)} in line; a free slot goes to", blocked[0])
+                                  f"and {len(blocked)} in line; the next free slot goes to",
+                                  blocked[0])
         self.set_limit(queue="q", concurrency=1)
-        self.assertWaitsForReason(last, "limit", "^queue q runs 1 of 1 job; .* muster limit set$")
+        self.assertWaitsForReason(last, "limit",
+                                  "^queue q is running 1 of 1 job; .* muster limit set$")
         self.set_limit(queue="q", group_key="a", concurrency=1)
         self.assertWaitsForReason(last, "limit", r"^group a has \d of 1 job ready or running")
         self.set_limit(queue="q", group_key="a", hold_ms=HOUR)
@@ -103,13 +105,14 @@ class Shown(Asking, Case):
         _, [ordered] = self.submit_to_groups("kinds", "b"), self.submit_to_groups("kinds", "b",
                                                                                   ordered=1)
         self.assertWaitsForReason(ordered, "group",
-                                  "^group b has 1 job .* ordered, so it runs alone$")
+                                  "^group b has 1 job .* ordered and must run alone$")
 
         self.set_limit(queue="slow", each_group=1, rate_count=1, rate_period_ms=HOUR)
         _, second = self.submit_to_groups("slow", "a", "a")
         self.connect_worker("slow", 4).jobs(1)
         self.assertWaitsForReason(second, "rate",
-                                  f"^group a starts .* rate of 1/1h, the next at {TIME}")
+                                  f"^group a has a rate limit of 1/1h, "
+                                  f"and the next job can start at {TIME}")
 
     def test_a_blocked_job_that_has_failed_is_due_already(self):
         [job] = self.submit_to_groups("q", "a")
@@ -133,7 +136,8 @@ class Shown(Asking, Case):
         worker.jobs(1)
         [job] = self.admin.submit("k", queue="q")
         self.assertWaitsForReason(job, "rate",
-                                  f"^kind k starts jobs at a rate of 1/1h, the next at {TIME}")
+                                  f"^kind k has a rate limit of 1/1h, "
+                                  f"and the next job can start at {TIME}")
         self.set_limit(queue="q", hold_ms=HOUR)
         self.assertWaitsForReason(job, "hold",
                                   f"^queue q is held until {TIME}; .* set --queue q --hold 0s")

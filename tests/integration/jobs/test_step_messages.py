@@ -196,7 +196,7 @@ class NamedSignals(StepsCase):
             if snoozes_first:
                 self.report_outcome(wire.SNOOZED, WEEK_MS)
                 self.assertEqual(self.send_signal_message("other"), "accepted")
-                self.assertIn("a signal of step answer", self.read_job()["waits"]["text"])
+                self.assertIn("a signal for step answer", self.read_job()["waits"]["text"])
             self.assertEqual([self.send_signal_message(name, 7) for name in ("answer", "no", "no")],
                              ["key_conflict", "accepted", "duplicate"])
             if not snoozes_first:

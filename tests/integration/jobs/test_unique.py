@@ -148,7 +148,7 @@ class Unique(Case):
                 ({"debounce_ms": 1, "unique_until": 1, **both}, "cannot be combined"),
                 ({"debounce_ms": 1, "at_ms": 1, **both}, "cannot be combined with at"),
                 ({"debounce_ms": 2, "debounce_max_ms": 1, **both}, "at least as long"),
-                (key_fields(group=["g", b"\xff"]), "group_keys: the key of job 1 is not UTF-8"),
+                (key_fields(group=["g", b"\xff"]), "group_keys: the key of job 1 must be UTF-8"),
                 (key_fields(unique=["u\0", "v"]), "unique_keys: the key of job 0"),
                 (key_fields(group=["g" * 300, "g"]), "group_lengths.*256"),
                 (key_fields(unique=["u"]), "unique_lengths"),

@@ -68,7 +68,7 @@ class Standby(Told, PairCase):
         self.assertGreater(self.metrics()["standby_lag_seconds"], 3)
         self.assertIn("the standby lags behind", self.first.log())
         self.assertIn("lags behind and cannot", self.muster("brokers", "handover", status=3).err)
-        wait_for(lambda: "no sign of life" in self.run_musterd_probe(self.second_data)[1],
+        wait_for(lambda: "unresponsive" in self.run_musterd_probe(self.second_data)[1],
                  "silence")
         self.assertEqual(self.run_musterd_probe(self.second_data)[0], 1)
 

@@ -178,7 +178,7 @@ class Away(Shared):
         asking = self.cluster.start_muster("backup", "backup", folder)
         self.assertEqual(broker.wait(), 1)
         asking.kill()  # Otherwise the command would ask the next broker for a backup too.
-        self.assertIn("is damaged; the next start recreates it", broker.log())
+        self.assertIn("is damaged; it will be recreated at the next start", broker.log())
         self.cluster.start_broker()
         wait_for(lambda: self.cluster.muster("backup", folder).status == 0, "a backup")
         self.assertEqual(self.show(job)["args"], {"to": "somebody"})
@@ -237,7 +237,7 @@ class Refused(Shared):
         self.postgres.sql(f"CREATE DATABASE {self.database}_closed ALLOW_CONNECTIONS false")
         for store, status, words in (
                 (self.postgres.address_of(f"{self.database}_closed"), 1, "not currently accepting"),
-                ("postgresql://muster:secret@/x", 2, "ps shows everybody the password"),
+                ("postgresql://muster:secret@/x", 2, "password is visible to all users in ps"),
                 ("postgresql://muster@/x?host=/nowhere", 1, "PostgreSQL: connection to server"),
                 ("postgresql://muster@/x?colour=red", 2, "colour"),
                 ("db.example.org", 2, "write it as postgresql://USER@HOST/DATABASE"),

@@ -244,7 +244,7 @@ class Settings(Connected):
                 self.assertIn(done.returncode, (1, 2))
                 self.assertRegex(done.stderr, "^musterd: ")
                 self.assertNotRegex(done.stdout + done.stderr, "Xk7|qTz9")
-        self.assertIn("ps shows", self.musterd(store=f"{nowhere} sslpassword=Xk7")[2])
+        self.assertIn("users in ps", self.musterd(store=f"{nowhere} sslpassword=Xk7")[2])
 
 
 class Replicated(Connected):

@@ -70,7 +70,7 @@ class Moves(Moved):
             status, said = self.capture_failed_start(store=None)
             self.assertEqual(status, 3)
             self.assertIn("were moved to PostgreSQL", said)
-            self.assertIn("were moved to PostgreSQL",
+            self.assertIn("already moved to PostgreSQL",
                           self.restore_into_database(self.cluster.data, status=2))
 
             broker = start_check_and_submit(self.store)

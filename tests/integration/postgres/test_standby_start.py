@@ -30,8 +30,8 @@ class StandbyStart(Shared):
         self.assert_refused(4, "is not a socket", feed=f"ipc://{self.cluster.handler_log}")
         [port] = free_ports(1)
         for same in f"ipc://{folder}/same", f"tcp://{ADDRESS}:{port}":
-            self.assert_refused(4, "the frontend uses it too", frontend=same, feed=same)
-        self.assert_refused(4, "the backend uses it too", backend=f"tcp://*:{port}",
+            self.assert_refused(4, "the frontend uses the same address", frontend=same, feed=same)
+        self.assert_refused(4, "the backend uses the same address", backend=f"tcp://*:{port}",
                             feed=f"tcp://{ADDRESS}:{port}", insecure="true")
 
     def test_a_socket_in_a_new_data_directory(self) -> None:

@@ -41,7 +41,8 @@ class WrongStore(Moved):
     def test_store_removed(self) -> None:
         self.leave_a_job()
         self.assert_refused("last used with PostgreSQL", store=None)
-        self.assertIn("`new-store` lets", self.assert_serves([], store=None, new_store="true"))
+        self.assertIn("with `new-store` set",
+                      self.assert_serves([], store=None, new_store="true"))
         self.assert_serves([self.job])
 
     def test_store_removed_where_the_service_ran_after_its_installation(self) -> None:
@@ -117,7 +118,7 @@ class WrongStore(Moved):
         self.assert_refused("were moved to PostgreSQL", store=self.another_database())
         for _ in "with the old data file", "without it":
             said = self.restore_into_database(self.cluster.data, status=2)
-            self.assertRegex(said, "moved to PostgreSQL already.*: start the broker")
+            self.assertRegex(said, "already moved to PostgreSQL.*; start the broker")
             self.assertNotIn("`store`", said)
             self.assert_serves([self.job])
             (self.cluster.data / "data.mdb.moved").unlink(missing_ok=True)

@@ -55,7 +55,8 @@ class First(Case):
         member, waiter = self.submit("work", "--batch=b"), self.submit("work", "--after=b")
         self.cluster.old = ("muster", "worker")
         self.assertEqual([job["id"] for job in self.json("list", "--state=scheduled")], [waiter])
-        self.assertIn("it waits for batch b: 0 of 1 completed", self.muster("show", waiter).out)
+        self.assertIn("it is waiting for batch b: 0 of 1 completed",
+                      self.muster("show", waiter).out)
         self.cluster.start_worker(kinds={"work": 'exec sh "$HANDLERS/work.sh"'})
         self.muster("wait", waiter)
         self.assertEqual([line[:2] for line in self.cluster.handled()],

@@ -162,7 +162,7 @@ class Words(Scheduled):
         self.assertEqual(len(self.schedules()[1]), 150)
         log = self.cluster.broker.log()
         self.assertEqual(log.count("code=put"), 100)
-        self.assertEqual(log.count("more schedule changes in this second"), 1)
+        self.assertEqual(log.count("not logging further schedule changes"), 1)
         figures = self.json("stats")
         self.assertEqual((figures["schedules"], figures["schedule_fired"]), (150, 0))
 

@@ -102,7 +102,7 @@ class Clients(Reload):
         self.keys.reload()
         ann.hello()
         with self.no_effect(f"order ann cancel {wire.id_text(job)}",
-                            f"order ann cancel 2 jobs, the first {wire.id_text(job)}"):
+                            f"order ann cancel 2 jobs, starting with {wire.id_text(job)}"):
             self.assertEqual(ann.all_jobs(), [])
             ann.ask("CANCEL", ids=[job])
             ann.ask("CANCEL", ids=[job, job + 1])
@@ -140,7 +140,7 @@ class Clients(Reload):
         """It is not used: the log names the line, and all is as before."""
         ann = self.cluster.client(key=self.ann)
         good = self.keys.file.read_text()
-        for text, words in ((good + "eve client 12\n", ":7: eve: its public key must have 64 hex"),
+        for text, words in ((good + "eve client 12\n", ":7: eve: the public key must be 64 hex"),
                             (good + "eve clinet " + "a" * 64, 'did you mean client?'),
                             (good + good, ":7: admin has the same public key as admin above"),
                             (good + f"eve client {'a' * 64} a,b\nx",
@@ -194,7 +194,8 @@ class Workers(Reload):
         worker.jobs(1)
         self.keys.change(self.worker, self.worker.line.replace(" worker ", " client "))
         worker.results(1, {job: 1})
-        self.assertIn("has the role client, which may not", worker.expect("ERROR", beat=False).text)
+        self.assertIn("has the role client, which does not permit",
+                      worker.expect("ERROR", beat=False).text)
         self.assertEqual(self.wait_job(job, state="ready")["losses"], 1)
 
     def test_a_real_worker(self):

@@ -234,7 +234,7 @@ class OtherSubmitters(NoRoom):
 
     def test_command_line_keeps_retrying(self) -> None:
         self.cluster.start_muster("submit", PATIENT, "submit", "work", "1", "--queue=full")
-        wait_for(lambda: "refused for now" in self.cluster.broker.log(), "the broker's BUSY")
+        wait_for(lambda: "temporarily refused" in self.cluster.broker.log(), "the broker's BUSY")
         self.make_room()
         wait_for(lambda: self.stored("full") == [1], "the job is stored")
 

@@ -57,7 +57,7 @@ class Drain(Case):
         # On a busy machine the worker may be silent for a while, so worker.suspect is ignored.
         self.assertEqual([(one["topic"], one.get("text")) for one in events
                           if one.get("worker") == "first" and one["topic"] != "worker.suspect"],
-                         [("worker.joined", None), ("worker.draining", "1 job still runs"),
+                         [("worker.joined", None), ("worker.draining", "1 job is still running"),
                           ("worker.drained", None), ("worker.left", None)])
         # A new process with the same name is not drained.
         self.cluster.start_worker(kinds=GATE, name="first")

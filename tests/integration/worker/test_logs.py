@@ -271,7 +271,7 @@ class Asked(Logs):
         job = self.submit("work")
         worker.jobs(1)
         answer = self.muster("logs", job, status=5)
-        self.assertIn("the worker that runs it is too old to show a log while the job runs",
+        self.assertIn("the job's worker is too old to show the log of a running job",
                       answer.err)
 
     def test_questions_to_workers(self):

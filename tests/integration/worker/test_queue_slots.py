@@ -46,7 +46,7 @@ class QueueSlots(Case):
         self.wait_for_running_counts(video=1)
         waits = self.show(self.submit("a", "--queue=video"))["waits"]
         self.assertEqual(waits["reason"], "no_credit")
-        self.assertIn("the slots that queue video may use are busy", waits["text"])
+        self.assertIn("all slots available to queue video are busy", waits["text"])
         self.fill_queues("default", "mail")
         self.wait_for_running_counts(video=1, default=2, mail=3)
         self.cluster.open_gate()

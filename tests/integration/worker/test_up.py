@@ -111,7 +111,7 @@ class Up(UpCase):
         self.wait_printed(up, 'warn +no worker handles this kind .* kind=work queue=default '
                               'served_in="mail, bulk"')
         self.assertRegex(self.call_api(f"jobs/{self.post_job()}")["waits"]["text"],
-                         "served in mail, bulk$")
+                         "workers for this kind serve mail, bulk$")
 
     def test_each_section_applies_and_nothing_survives_kill_9(self):
         self.save_file("muster.yaml", EXAMPLE)

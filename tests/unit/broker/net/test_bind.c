@@ -119,7 +119,7 @@ static void a_path_in_use_is_left_alone(void **state)
     assert_int_equal(open_router_at(&first, endpoint), 0);
     assert_string_equal(router_endpoint(first), endpoint);
     assert_int_equal(open_router_at(&second, endpoint), MUSTER_EIO);
-    assert_non_null(strstr(why, "another process is listening there"));
+    assert_non_null(strstr(why, "another process is listening on this socket"));
     assert_non_null(strstr(why, endpoint));
     assert_true(path_is_listening());
     router_close(&first, 0);

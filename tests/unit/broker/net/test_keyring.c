@@ -107,15 +107,15 @@ static void faults_have_their_line(void **state)
     static const struct {
         const char *text, *said;
     } cases[] = {
-        {"# nobody\n", "it has no keys"},
+        {"# nobody\n", "the file contains no keys"},
         {"a client", ":1: a: the public key is missing"},
         {"\na", ":2: a: the role is missing"},
         {"a clint " KEY("a"),
          ":1: invalid role \"clint\": use worker, client, monitor or admin; did you"},
-        {"a client abc", ":1: a: its public key must have 64 hex digits"},
+        {"a client abc", ":1: a: the public key must be 64 hex digits"},
         {"a client " KEY("a") "\nb admin " KEY("a"), ":2: b has the same public key as a"},
         {"a client " KEY("a") " ok *no", ":1: \"*no\" is not a queue pattern"},
-        {"- client " KEY("a"), ":1: a name has 1 to 128 bytes"},
+        {"- client " KEY("a"), ":1: a name must be 1 to 128 characters"},
         {"a client \u201c" KEY("a") "\u201d", ":1: U+201C (left double quotation mark) is not"},
         {"a client\u00a0" KEY("a"), ":1: U+00A0 (no-break space) is not allowed here"},
     };

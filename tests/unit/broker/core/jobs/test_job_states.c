@@ -130,7 +130,7 @@ static void another_pair_stops_the_broker(void **unused)
     const struct action *a = core_actions(core, &count);
     assert_int_equal(count, 1);
     assert_int_equal(a->type, ACT_FATAL);
-    assert_non_null(strstr(a->failure.text, "start the broker again"));
+    assert_non_null(strstr(a->failure.text, "restart the broker"));
     core_destroy(&core);
 }
 

@@ -240,7 +240,7 @@ static void views_need_a_database(void **state)
     (void)state;
     assert_int_equal(set("sql-views", "1000"), 0);
     assert_int_equal(config_check(&config, why, sizeof why), MUSTER_EINVAL);
-    assert_non_null(strstr(why, "`store`, which is not set"));
+    assert_non_null(strstr(why, "`store` is not set"));
     assert_int_equal(set("store", "postgresql://muster@db/muster"), 0);
     assert_int_equal(config_check(&config, why, sizeof why), 0);
 }

@@ -316,7 +316,7 @@ static void what_a_schedule_may_not_be(void **state)
         {empty_zone, MUSTER_EINVAL, "schedule bad: timezone: must be an IANA time zone name"},
         {two_args, MUSTER_EINVAL, "schedule bad: args: not exactly one msgpack value"},
         {empty_args, MUSTER_EINVAL, "schedule bad: args: not exactly one msgpack value"},
-        {large_args, MUSTER_ETOOBIG, "schedule bad: args: 101 bytes, more than max-payload"},
+        {large_args, MUSTER_ETOOBIG, "schedule bad: args: 101 bytes exceeds the limit"},
         {no_attempt, MUSTER_EINVAL, "schedule bad: max_attempts: must be at least 1"},
         {no_time, MUSTER_EINVAL, "schedule bad: run_timeout: must be at least 1 ms"},
         {expired, MUSTER_EINVAL, "schedule bad: expires_in: must be at least 1 ms"},
@@ -447,7 +447,7 @@ static void notices_are_one_line(void **state)
     assert_true(slice_eq(event.notice.text, m.notice.text));
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         m.notice.text = slice_str(bad[i]);
-        expect_refused(take(&m), MUSTER_EINVAL, "text: one line");
+        expect_refused(take(&m), MUSTER_EINVAL, "text: must be a single non-empty line");
     }
     m.notice.text = slice_str("ok");
     m.notice.code = slice_str("no code");
@@ -523,9 +523,9 @@ static void what_cannot_be_fired(void **state)
     expect_refused(fire(FIRE_DUE, false, NOMINAL, FIRE_RUN, 0, 0), MUSTER_EINVAL,
                    "previous_ms: missing");
     expect_refused(fire(FIRE_BACKFILL, true, NOMINAL, FIRE_RUN, 0, 0), MUSTER_EINVAL,
-                   "previous_ms: what has no order");
+                   "previous_ms: not allowed in this mode");
     expect_refused(fire(FIRE_TRIGGER, true, NOMINAL, FIRE_RUN, 0, 0), MUSTER_EINVAL,
-                   "previous_ms: what has no order");
+                   "previous_ms: not allowed in this mode");
     expect_refused(fire(FIRE_DUE, true, 253402300800000, FIRE_RUN, 0, 0), MUSTER_EINVAL,
                    "beyond the year 9999");
     expect_refused(fire(FIRE_DUE, true, NOMINAL + 1, FIRE_MISSED, NOMINAL + 2, 1), MUSTER_EINVAL,
@@ -545,7 +545,7 @@ static void what_cannot_be_fired(void **state)
     for (size_t i = 0; i < sizeof strange / sizeof strange[0]; i++)
         expect_refused(fire(strange[i].mode, strange[i].mode == FIRE_DUE, NOMINAL + strange[i].past,
                             strange[i].ask, strange[i].first_ms, strange[i].count),
-                       MUSTER_EINVAL, "does not fit the mode and the entry's ask and count");
+                       MUSTER_EINVAL, "inconsistent with the mode and the entry's ask and count");
 }
 
 /* ---- the boot ---- */
@@ -576,7 +576,7 @@ static void stored_definitions_are_read(void **state)
     free(defs);
     rows[1].definition = rows[0].definition;
     assert_int_equal(boot_schedules_read(&boot, &defs, why, sizeof why), MUSTER_EDAMAGED);
-    assert_non_null(strstr(why, "schedule other cannot be read: it is the one of daily"));
+    assert_non_null(strstr(why, "schedule other cannot be read: it belongs to schedule daily"));
     free(defs);
     boot.schedule_count = 0;
     assert_int_equal(boot_schedules_read(&boot, &defs, why, sizeof why), 0);

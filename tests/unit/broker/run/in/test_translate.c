@@ -226,7 +226,7 @@ static void a_bad_submit_is_answered_by_its_number(void **state)
         {dashed_kind, MUSTER_EINVAL, "kind: a name"},
         {long_kind, MUSTER_ETOOBIG, "SUBMIT.kind"},
         {with_group, MUSTER_EINVAL, "group"},
-        {large_args, MUSTER_ETOOBIG, "has 101 bytes; the limit is 100 (max-payload)"},
+        {large_args, MUSTER_ETOOBIG, "is 101 bytes; the limit is 100 (max-payload)"},
         {broken_args, MUSTER_EINVAL, "not exactly one msgpack value"},
         {two_values, MUSTER_EINVAL, "not exactly one msgpack value"},
         {no_value, MUSTER_EINVAL, "not exactly one msgpack value"},
@@ -235,7 +235,7 @@ static void a_bad_submit_is_answered_by_its_number(void **state)
         {no_life, MUSTER_EINVAL, "expires_in"},
         {delay_and_at, MUSTER_EINVAL, "either delay or at"},
         {far_future, MUSTER_EINVAL, "beyond the year 9999"},
-        {bad_key, MUSTER_EINVAL, "the key of job 0 is not UTF-8"},
+        {bad_key, MUSTER_EINVAL, "the key of job 0 must be UTF-8"},
         {long_delay, MUSTER_ETOOBIG, "SUBMIT.delay_ms"},
         {high_priority_number, MUSTER_ETOOBIG, "SUBMIT.priority"},
         {too_many_lengths, MUSTER_EPROTO, "1 entries for 2 jobs"},
@@ -320,14 +320,14 @@ static void a_worker_introduces_itself(void **state)
     assert_int_equal(slice_u64_at(event.worker_hello.held.ids, 0), 256);
     assert_int_equal(event.worker_hello.results_next, 8);
     m.hello.weights = lengths(2, 0);
-    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "weights: a queue's weight is 1 to");
+    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "weights: a queue's weight must be 1 to");
     m.hello.weights = SLICE_EMPTY;
     m.hello.queue_slots = lengths(2, 2);
     assert_int_equal(take(SIDE_WORKER, &m), 0);
     m.hello.queue_slots = lengths(2, 3);
-    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "queue_slots: `slots` must include");
+    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "queue_slots: `slots` must be at least");
     m.hello.queue_slots = slice_of("\4\0\0\0\0\0\0\0", 8); /* none is left to share */
-    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "queue_slots: `slots` must include");
+    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "queue_slots: `slots` must be at least");
     m.hello.queue_slots = SLICE_EMPTY;
     m.hello.held_ms = SLICE_EMPTY;
     expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "held_ms");
@@ -391,7 +391,8 @@ static void results_bring_details(void **state)
     assert_int_equal(event.results.details[1].exit_status, 3);
     assert_false(event.results.details[1].has_delay);
     detail.data[0] = 0xC1; /* no msgpack */
-    expect_refused(take(SIDE_WORKER, &m), MUSTER_EPROTO, "details: that of job 1 is malformed");
+    expect_refused(take(SIDE_WORKER, &m), MUSTER_EPROTO,
+                   "details: the entry for job 1 is malformed");
     buf_fini(&detail);
 }
 
@@ -405,7 +406,8 @@ static void results_have_limits(void **state)
     expect_refused(take(SIDE_WORKER, &m), MUSTER_ETOOBIG, "the limit is 100 (max-payload)");
     m.results.result_lengths = lengths(2, 1);
     m.results.results = slice_str("\x80\xC1");
-    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "that of job 1 is not one msgpack value");
+    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL,
+                   "the result of job 1 is not exactly one msgpack value");
 }
 
 static void questions_are_checked(void **state)
