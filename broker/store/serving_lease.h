@@ -13,7 +13,7 @@
 #define SERVING_ALWAYS    UINT64_MAX /* no other broker can serve */
 #define SERVING_WHY_BYTES 256
 #define SERVING_TOO_SLOW                                                                           \
-    "PostgreSQL does not answer in time: its link or its disk may be slow, or its synchronous "    \
+    "PostgreSQL is not responding in time: its network or disk may be slow, or its synchronous "   \
     "replica may be slow or missing"
 
 /* The connections to the database. Each reports its own problems. */

@@ -94,7 +94,7 @@ static void mark_stopped(struct intake *x, uint64_t since_ms, const char *why)
     if (x->stopped_ms)
         return;
     x->stopped_ms = since_ms;
-    log_write(LEVEL_WARN, "cannot take jobs from SQL; trying again each second",
+    log_write(LEVEL_WARN, "cannot fetch jobs submitted from SQL; retrying every second",
               LOG_FIELDS(log_text("reason", why)));
 }
 
@@ -106,7 +106,7 @@ static void record_working_or_stop_reason(struct intake *x, const char *why)
     if (why) {
         mark_stopped(x, clock_ms(), why);
     } else if (x->stopped_ms) {
-        log_write(LEVEL_INFO, "taking jobs from SQL again",
+        log_write(LEVEL_INFO, "resumed fetching jobs submitted from SQL",
                   LOG_FIELDS(log_number("stopped_ms", clock_ms() - x->stopped_ms)));
         x->stopped_ms = 0;
         x->why[0] = '\0';
@@ -122,7 +122,7 @@ struct intake_status intake_status(struct intake *x)
     pthread_mutex_lock(&x->lock);
     uint64_t now_ms = clock_ms();
     if (x->query_since_ms && now_ms - x->query_since_ms > HANGS_MS)
-        mark_stopped(x, x->query_since_ms, "PostgreSQL does not answer");
+        mark_stopped(x, x->query_since_ms, "PostgreSQL is not responding");
     if (x->stopped_ms)
         s.stopped_ms = now_ms > x->stopped_ms ? now_ms - x->stopped_ms : 1;
     memcpy(s.why, x->why, sizeof s.why);
@@ -292,7 +292,7 @@ static int process_submit_answer(struct intake *x, const struct submit *s, bool 
             schedule_rescan(x, HELD_MS);
         else if (x->outcomes[i] == SUBMIT_CONFLICT)
             error =
-                refuse_job_at(x, s, i, "another job of this queue has the same idempotency key");
+                refuse_job_at(x, s, i, "another job in this queue has the same idempotency key");
         else if (job_batch_explain_refusal(x->outcomes[i], slice_str(s->batch), slice_str(s->after),
                                            s->expect, why))
             error = refuse_job_at(x, s, i, why);

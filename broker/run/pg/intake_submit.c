@@ -122,13 +122,13 @@ static int set_submit_option(struct draft *d, struct slice key, const struct wir
         return 0;
     }
     if (option == JOB_OPTIONS || job_option_rows[option].kind == JOB_OPTION_IS_KEY) {
-        snprintf(why, why_size, "options: there is no option \"%.*s\"", SLICE_FMT(key));
+        snprintf(why, why_size, "options: unknown option \"%.*s\"", SLICE_FMT(key));
         return MUSTER_EINVAL;
     }
     const struct job_option_row *row = &job_option_rows[option];
     bool text = JOB_OPTION_HAS_TEXT(row->kind);
     if (value->kind != (text ? WIRE_STR : WIRE_UINT)) {
-        snprintf(why, why_size, "%s: must be %s", row->key, text ? "a text" : "a whole number");
+        snprintf(why, why_size, "%s: must be %s", row->key, text ? "a string" : "a whole number");
         return MUSTER_EINVAL;
     }
     if (row->kind == JOB_OPTION_IS_BACKOFF)

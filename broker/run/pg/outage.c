@@ -26,13 +26,14 @@ void outage_update_and_log(struct broker *b)
         max_u64(serving_oldest_problem_age(&b->serving, why), ms_since_lease_ran_out(&b->serving));
     bool is_down = ms >= REPORT_AFTER_MS;
     if (is_down)
-        snprintf(outage->reason, sizeof outage->reason, "nothing can be stored for %llu s: %s",
-                 (unsigned long long)ms / 1000, why);
+        snprintf(outage->reason, sizeof outage->reason,
+                 "unable to store anything for the last %llu s: %s", (unsigned long long)ms / 1000,
+                 why);
     if (is_down && !outage->reported)
-        log_write(LEVEL_WARN, "the database cannot be used: the broker waits for it",
+        log_write(LEVEL_WARN, "the database is unavailable; waiting for it to recover",
                   LOG_FIELDS(log_text("reason", why)));
     if (!is_down && outage->reported) {
-        log_write(LEVEL_INFO, "the database can be used again", LOG_NO_FIELDS);
+        log_write(LEVEL_INFO, "the database is available again", LOG_NO_FIELDS);
         outage->over_ms = clock_ms();
     }
     outage->reported = is_down;

@@ -29,6 +29,8 @@ void standby_keys_check(struct standby_keys *s, const struct config *c)
         log_write(LEVEL_ERROR, "this standby cannot take over until its key files are fixed",
                   LOG_FIELDS(log_text("reason", why)));
     else if (digest != before && before != DIGEST_UNKNOWN)
-        log_write(LEVEL_INFO, "the key files have changed, and will be used at a takeover",
-                  LOG_NO_FIELDS);
+        log_write(
+            LEVEL_INFO,
+            "the key files have changed; the new keys will be used when this standby takes over",
+            LOG_NO_FIELDS);
 }

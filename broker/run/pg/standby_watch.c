@@ -12,15 +12,16 @@
 
 static const struct standby_watch_warning warnings[] = {
     [STANDBY_NO_ROOM] = {"standby_disk_low",
-                         "the standby's own disk is nearly full: free space there"},
-    [STANDBY_MISCONFIGURED] =
-        {"standby_misconfigured",
-         "the standby cannot take over, because of its key files or addresses: see its log"},
+                         "the standby's local disk is nearly full: free up space on it"},
+    [STANDBY_MISCONFIGURED] = {"standby_misconfigured",
+                               "the standby cannot take over because of a problem with its key "
+                               "files or addresses: see its log"},
     [STANDBY_LAGS] = {"standby_lags",
-                      "the standby lags behind and cannot take over: check its host and its log"},
-    [STANDBY_NONE] = {"no_standby",
-                      "there is no standby to take over: start musterd on the other host; an older "
-                      "version exits if it cannot take over, so upgrade it"},
+                      "the standby is lagging and cannot take over: check its host and its log"},
+    [STANDBY_NONE] =
+        {"no_standby",
+         "there is no standby to take over: start musterd on the other host; if that host runs an "
+         "older version, upgrade it, because older versions exit when they cannot take over"},
 };
 
 static const struct standby_watch_warning keys_warning = {
@@ -94,7 +95,8 @@ static void hand_over_if_disk_full(struct broker *b, enum standby_watch_state st
     struct standby_watch *watch = &b->standby_watch;
     bool full = b->serving.disk_full;
     if (full && !watch->reported_full)
-        log_write(LEVEL_WARN, "the broker's own disk is full, not the database's: free space there",
+        log_write(LEVEL_WARN,
+                  "the broker's local disk (not the database's) is full: free up space on it",
                   LOG_FIELDS(log_text("data", b->config->data)));
     watch->reported_full = full;
     if (!has_condition_lasted(b, &watch->handover_since_ms, full && state == STANDBY_READY,

@@ -48,7 +48,7 @@ static int reconnect_and_read_last_commit(struct commit_log *l, uint64_t *ret)
     if (error == MUSTER_ENOTFOUND || (!error && epoch < l->epoch))
         return MUSTER_EGONE;
     if (!error && epoch > l->epoch) {
-        snprintf(l->db.error, sizeof l->db.error, "another broker serves shard %u", l->shard);
+        snprintf(l->db.error, sizeof l->db.error, "another broker is serving shard %u", l->shard);
         return MUSTER_EINUSE;
     }
     return error
@@ -80,8 +80,8 @@ static void describe_lock_holder(struct commit_log *l)
                          " ORDER BY xact_start LIMIT 1");
     if (!error)
         snprintf(l->db.error, sizeof l->db.error,
-                 "a transaction that stays open locks muster's tables: end it, if need be by"
-                 " SELECT pg_terminate_backend(%llu)",
+                 "an open transaction is holding a lock on muster's tables: end it, if necessary "
+                 "with SELECT pg_terminate_backend(%llu)",
                  (unsigned long long)pid);
 }
 

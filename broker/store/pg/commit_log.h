@@ -7,8 +7,9 @@
 #include "proto/base/buf.h"
 
 #define LOG_ROLLED_BACK                                                                            \
-    "PostgreSQL lacks commits that it has confirmed: it was restored, or replaced by a replica "   \
-    "that was behind; the broker ends, and its next start keeps the local copy aside"
+    "PostgreSQL is missing commits that it had confirmed: it was restored from a backup or "       \
+    "replaced by a lagging replica; the broker is exiting and will set its local copy aside at "   \
+    "the next start"
 
 struct commit_log {
     struct db db;

@@ -75,7 +75,7 @@ static int check_connection_string(struct db *db)
     bool secret = find_url_password(db->address).len || strcasestr(db->address, "pass") ||
                   strcasestr(db->address, "pwd") || strcasestr(db->address, "secret");
     if (!options)
-        format_redacted_error(db, "wrong address: ", why ? why : "", secret,
+        format_redacted_error(db, "invalid address: ", why ? why : "", secret,
                               "; write it as postgresql://USER@HOST/DATABASE");
     PQfreemem(why);
     PQconninfoFree(options);
@@ -135,7 +135,7 @@ static bool explain_ignored_passfile(struct db *db)
     bool ignored = path && is_passfile_ignored(path);
     if (ignored)
         snprintf(db->error, sizeof db->error,
-                 "PostgreSQL needs a password, but %.100s cannot be used: it must belong to the "
+                 "PostgreSQL needs a password, but %.100s cannot be used: it must be owned by the "
                  "broker's user (chown) and be private (chmod 600)",
                  path);
     PQconninfoFree(options);
@@ -161,13 +161,13 @@ static int explain_connect_failure(struct db *db)
     }
     if (!worst)
         snprintf(db->error, sizeof db->error,
-                 "PostgreSQL is in recovery or read-only there: give the address of the primary, "
-                 "or all hosts (postgresql://one,two/...)");
+                 "the PostgreSQL server is in recovery or read-only: specify the address of the "
+                 "primary, or list all hosts (postgresql://one,two/...)");
     else
         format_redacted_error(
             db, "", worst, is_password_misparsed(db->address),
             memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
-                ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names (or passfile=)"
+                ? "; put the password in ~/.pgpass or in the file named by PGPASSFILE or passfile="
                 : "");
     return refusal == REFUSAL_PERMANENT ? MUSTER_EDENIED : MUSTER_ECLOSED;
 }
@@ -294,8 +294,8 @@ static int refuse_transaction_pooler(struct db *db)
     if (!shared)
         return error;
     snprintf(db->error, sizeof db->error,
-             "there is a connection pooler (PgBouncer) in transaction mode, and musterd needs "
-             "sessions of its own: use session mode, or PostgreSQL's own address");
+             "detected a connection pooler (PgBouncer) in transaction mode, but musterd needs "
+             "dedicated sessions: use session mode, or connect directly to PostgreSQL");
     return MUSTER_EDENIED;
 }
 

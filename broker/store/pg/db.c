@@ -76,8 +76,7 @@ static int check_result(struct db *db, PGresult *result)
         db->unreplicated = false;
         PQclear(result);
         set_error_text(
-            db, "the synchronous replica has not confirmed a commit, and the wait for it was "
-                "cancelled");
+            db, "the wait was cancelled before the synchronous replica confirmed the commit");
         return MUSTER_ECLOSED;
     }
     return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK

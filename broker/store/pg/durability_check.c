@@ -7,19 +7,18 @@
 
 #define RISKS(RISK)                                                                                \
     RISK("current_setting('fsync') = 'off'",                                                       \
-         "fsync is off in PostgreSQL: its data may be damaged when its machine stops")             \
+         "fsync is off in PostgreSQL: an OS crash or power failure may corrupt the database")      \
     RISK("current_setting('full_page_writes') = 'off'",                                            \
-         "full_page_writes is off in PostgreSQL: its data may be damaged when its machine stops, " \
-         "unless its storage writes whole pages atomically")                                       \
-    RISK(COMMIT_IS "'off'",                                                                        \
-         "synchronous_commit is off in PostgreSQL: acknowledged jobs may be lost when it stops; "  \
-         "set it to on")                                                                           \
+         "full_page_writes is off in PostgreSQL: an OS crash or power failure may corrupt the "    \
+         "database unless the storage writes whole pages atomically")                              \
+    RISK(COMMIT_IS "'off'", "synchronous_commit is off in PostgreSQL: acknowledged jobs may be "   \
+                            "lost if PostgreSQL crashes; set it to on")                            \
     RISK(COMMIT_IS "'local' AND " SYNCHRONOUS,                                                     \
          "synchronous_commit is local in PostgreSQL: acknowledged jobs may be lost in a "          \
          "failover; set it to on")                                                                 \
     RISK(COMMIT_IS "'remote_write' AND " SYNCHRONOUS,                                              \
-         "synchronous_commit is remote_write in PostgreSQL: acknowledged jobs may be lost if "     \
-         "primary and replica stop together; set it to on")                                        \
+         "synchronous_commit is remote_write in PostgreSQL: acknowledged jobs may be lost if the " \
+         "primary and the replica crash at the same time; set it to on")                           \
     RISK("NOT " SYNCHRONOUS " AND EXISTS (SELECT FROM pg_stat_get_wal_senders())",                 \
          "PostgreSQL has a replica, but synchronous_standby_names is empty: acknowledged jobs "    \
          "may be lost if that replica is promoted")

@@ -46,7 +46,8 @@ static int set_error(struct engine *e, int error, const char *why)
 
 static int set_too_large_error(struct engine *e, int error)
 {
-    return set_error(e, error, "more than PostgreSQL takes, or than there is memory for");
+    return set_error(e, error,
+                     "the transaction is too large for PostgreSQL or for the available memory");
 }
 
 /* ---- transactions ---- */
@@ -246,7 +247,7 @@ static int begin_snapshots(struct pg_engine *p, const struct pg_options *options
     p->snapshots.copy = &p->copy;
     p->snapshots.reserve_bytes = p->copy.options.disk_reserve;
     p->snapshots.stop_fd = p->stop_fd;
-    return set_error(&p->recorder.base, snapshots_start(&p->snapshots), "no thread can be started");
+    return set_error(&p->recorder.base, snapshots_start(&p->snapshots), "cannot start a thread");
 }
 
 /* Fills the copy before competing for the lock, so that this broker can serve soon after getting
@@ -282,9 +283,8 @@ int engine_pg_open(struct engine **ret, const struct store_options *options,
     p->stop_fd = eventfd(0, EFD_CLOEXEC);
     buf_init(&p->recorder.changes, WRITE_SET_BYTES_MAX);
     buf_init(&p->log.taken, WRITE_SET_BYTES_MAX);
-    int error = p->stop_fd < 0
-                    ? set_error(&p->recorder.base, MUSTER_EIO, "there are too few file descriptors")
-                    : open_engine(p, options, pg);
+    int error = p->stop_fd < 0 ? set_error(&p->recorder.base, MUSTER_EIO, "out of file descriptors")
+                               : open_engine(p, options, pg);
     if (error) {
         snprintf(why, why_size, "%s", p->recorder.base.error);
         pg_destroy(&p->recorder.base);

@@ -16,12 +16,13 @@
 #define UNSYNCED_MAX_MS 10000 /* how long after a synced write the beats may be unsynced */
 
 #define REPLACED                                                                                   \
-    "another broker has taken over, or the jobs were moved: this one ends, and can be "            \
-    "started to stand by"
+    "another broker has taken over, or the jobs were moved: this broker is exiting and can be "    \
+    "restarted as a standby"
 
 static const char *const hang_texts[] = {
-    [HANG_LOCAL] = "the broker's own disk hangs, or its event loop is blocked",
-    [HANG_CONNECTION] = "the connection for commits hangs, although PostgreSQL answers",
+    [HANG_LOCAL] = "the broker's local disk is not responding, or its event loop is blocked",
+    [HANG_CONNECTION] =
+        "the connection used for commits is stalled, although PostgreSQL is responding",
 };
 
 /* ---- the lock and the lease ---- */
@@ -34,7 +35,7 @@ static int terminate_former_connection(struct heartbeat *b)
         &b->db, "SELECT pg_terminate_backend(pid) FROM " LOCK_HOLDER " AND application_name = '%s'",
         LOCK_CLASS, b->shard, b->db.name);
     if (!error)
-        snprintf(b->db.error, sizeof b->db.error, "another session holds the lock of shard %u",
+        snprintf(b->db.error, sizeof b->db.error, "another session holds the lock on shard %u",
                  b->shard);
     return error ? error : MUSTER_EBUSY;
 }

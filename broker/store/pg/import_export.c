@@ -74,8 +74,9 @@ static int connect_and_lock_shard(struct moving *x)
         error = db_run(db, "SET LOCAL lock_timeout = '2s'; SELECT pg_advisory_lock(%d, %u)",
                        LOCK_CLASS, shard);
     if (error == MUSTER_EBUSY)
-        return fail_with_reason(x, MUSTER_EINUSE,
-                                "a broker serves it from this database; stop that first");
+        return fail_with_reason(
+            x, MUSTER_EINUSE,
+            "a broker is serving this shard from the database; stop the broker first");
     if (!error) /* The row's lock waits for a commit of a broker that has just been killed. */
         error = db_run(db, "SELECT FROM muster.shard WHERE shard = %u FOR UPDATE", shard);
     return error ? error : read_shard_state(x);
@@ -133,8 +134,8 @@ int pg_import_shard(const struct pg_move *m, char *why, size_t why_size)
     if (!error && used)
         error = fail_with_reason(
             &x, MUSTER_EINVAL,
-            "the database has jobs of it, or other data, so nothing was moved. Unless they come "
-            "from an interrupted move, restore into an empty database");
+            "the database already has jobs or other data for this shard, so nothing was moved. "
+            "Unless the data comes from an interrupted move, restore into an empty database");
     if (!error)
         error = replace_shard_with_snapshot(&x, from);
     engine_destroy(from);
@@ -157,8 +158,8 @@ static int check_inbox_is_empty(struct moving *x)
     if (x->waiting && !x->moved_to[0])
         return fail_with_reason(
             x, MUSTER_EINVAL,
-            "jobs from SQL wait in muster.inbox; stop calling muster.submit(), and run "
-            "the broker until it has taken them");
+            "jobs submitted from SQL are still waiting in muster.inbox; stop calling "
+            "muster.submit() and run the broker until it has picked them up");
     return 0;
 }
 
@@ -172,8 +173,8 @@ static int check_export_is_allowed(struct moving *x, const char *place)
         return error;
     if (!error) {
         snprintf(x->why, x->why_size,
-                 "%.200s has jobs already: if they were moved there, start the broker; otherwise "
-                 "use another --data",
+                 "%.200s already contains jobs: if they were moved there, start the broker; "
+                 "otherwise use a different --data directory",
                  x->m->data);
         return MUSTER_EINVAL;
     }
@@ -184,7 +185,7 @@ static int check_export_is_allowed(struct moving *x, const char *place)
     }
     if (!x->last)
         return fail_with_reason(x, MUSTER_EINVAL,
-                                "the database has no jobs of it; give the right --shard");
+                                "the database has no jobs for this shard; check --shard");
     return check_inbox_is_empty(x);
 }
 
@@ -205,7 +206,7 @@ static int load_and_verify_copy(struct moving *x, struct local_copy *c)
         return error;
     local_copy_invalidate(x->m->data);
     return fail_with_reason(x, MUSTER_EDAMAGED,
-                            "the local copy is damaged; the next attempt recreates it");
+                            "the local copy is damaged; it will be recreated on the next attempt");
 }
 
 /* Records that the shard has moved. From now on, other shards get the jobs from SQL. The new epoch

@@ -85,8 +85,8 @@ static int abandon_damaged_copy(struct local_copy *c)
 {
     local_copy_invalidate(c->data);
     c->engine = NULL; /* the engine cannot be closed safely */
-    snprintf(c->why, sizeof c->why, "the copy in %.100s is damaged; the next start recreates it",
-             c->directory);
+    snprintf(c->why, sizeof c->why,
+             "the copy in %.100s is damaged; it will be recreated at the next start", c->directory);
     return MUSTER_EIO;
 }
 
@@ -148,7 +148,7 @@ static int load_untrusted_copy_position(struct local_copy *c)
     size_t len = strlen(c->why);
     if (error)
         snprintf(c->why + len, sizeof c->why - len,
-                 "; if this lasts and the database has lost nothing, delete the local copy");
+                 "; if this persists and the database has lost no data, delete the local copy");
     return error;
 }
 
@@ -284,10 +284,10 @@ static void warn_copy_kept_aside(const struct local_copy *c, const char *aside)
                  " parked and %" PRIu64 " finished jobs",
                  v->ready, v->scheduled, v->parked, v->finished);
     snprintf(text, sizeof text,
-             "the database lacks commits that the local copy has: it was restored, or replaced by "
-             "a replica that was behind or by another database. The copy is kept in %.200s (%s). "
-             "To get its jobs back, see \"Going back in time\" in docs/postgres.md; if they are "
-             "not needed, delete it",
+             "the database is missing commits that the local copy has: it was restored from a "
+             "backup, or replaced by a lagging replica or another database. The copy is kept in "
+             "%.200s (%s). To get its jobs back, see \"Going back in time\" in docs/postgres.md; "
+             "if they are not needed, delete the copy",
              aside, holds);
     if (c->warn)
         c->warn(c->user, text);
@@ -437,7 +437,8 @@ int local_copy_catch_up(struct local_copy *c, struct db *db, uint32_t shard)
             error = load_from_snapshot(c, db, shard);
     }
     if (error == MUSTER_EGONE) {
-        snprintf(c->why, sizeof c->why, "PostgreSQL: muster.log lacks rows of shard %u", shard);
+        snprintf(c->why, sizeof c->why, "PostgreSQL: muster.log is missing rows for shard %u",
+                 shard);
         return MUSTER_EDAMAGED;
     }
     if (error == MUSTER_ENEWER)

@@ -8,7 +8,8 @@
 static int report_no_libpq(char *why, size_t why_size)
 {
     snprintf(why, why_size,
-             "this musterd was built without PostgreSQL: build it with libpq (Debian: libpq-dev)");
+             "this musterd was built without PostgreSQL support: rebuild it with libpq (Debian: "
+             "libpq-dev)");
     return MUSTER_ENOTFOUND;
 }
 

@@ -34,7 +34,7 @@ int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_
     if (error != MUSTER_EINUSE)
         return error;
     /* LMDB failed in the damaged copy, which could then not be closed. */
-    snprintf(why, why_size, "the local copy is damaged; the next start recreates it");
+    snprintf(why, why_size, "the local copy is damaged; it will be recreated at the next start");
     return MUSTER_EIO;
 }
 

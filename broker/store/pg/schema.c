@@ -52,8 +52,8 @@ static int read_version(struct db *db, uint64_t *ret)
 static int report_newer_schema(struct db *db, uint64_t version)
 {
     snprintf(db->error, sizeof db->error,
-             "a newer musterd has changed the database (its schema has version %llu, this program "
-             "knows %zu): use that version",
+             "a newer musterd has migrated the database (the schema is at version %llu, but this "
+             "musterd supports up to %zu): use the newer musterd",
              (unsigned long long)version, VERSION);
     return MUSTER_ENEWER;
 }
@@ -70,7 +70,7 @@ static int check_write_privileges(struct db *db)
     if (error || granted)
         return error;
     snprintf(db->error, sizeof db->error,
-             "PostgreSQL: permission denied for writing to muster's tables: connect with the role "
+             "PostgreSQL: permission denied to write to muster's tables: connect with the role "
              "that ran musterd --migrate");
     return MUSTER_EDENIED;
 }
@@ -85,9 +85,9 @@ int schema_check_version(struct db *db)
         return report_newer_schema(db, version);
     if (version >= VERSION_SERVED)
         return 0;
-    snprintf(db->error, sizeof db->error, "%s: run musterd --migrate with the same settings once",
-             version ? "the database is as an older musterd needs it"
-                     : "the database has nothing of muster yet");
+    snprintf(db->error, sizeof db->error, "%s: run musterd --migrate once with the same settings",
+             version ? "the database schema is out of date"
+                     : "the database has not been set up for muster yet");
     return MUSTER_ENOTFOUND;
 }
 
@@ -119,8 +119,9 @@ static int ensure_schema(struct db *db, const char *name, bool *ret_usable, stru
     *ret_usable = PQgetisnull(row, 0, 1);
     if (!*ret_usable)
         (void)buf_printf(ret_fix,
-                         "this role may not set up the schema %s. Let an administrator run this, "
-                         "then repeat --migrate:\n  %s",
+                         "this role is not allowed to set up the schema %s. Ask an administrator "
+                         "to run the following, then run --migrate again:\n"
+                         "  %s",
                          name, PQgetvalue(row, 0, 1));
     PQclear(row);
     return missing && *ret_usable ? db_run(db, "CREATE SCHEMA %s", name) : 0;
@@ -154,8 +155,8 @@ static int check_no_brokers(struct db *db)
         return error;
     if (!PQgetisnull(row, 0, 0)) {
         snprintf(db->error, sizeof db->error,
-                 "an older broker uses the database (%.110s): stop all brokers, the standbys "
-                 "first, then repeat --migrate",
+                 "an older broker is using the database (%.110s): stop all brokers, standbys "
+                 "first, then run --migrate again",
                  PQgetvalue(row, 0, 0));
         error = MUSTER_EINUSE;
     }
@@ -203,8 +204,8 @@ static int apply_migrations(struct db *db, struct buf *ret_text)
         return error;
     if (from == VERSION)
         return buf_printf(ret_text, "the database is ready (version %zu)", VERSION);
-    return buf_printf(ret_text, "the database was prepared: version %zu, before %llu", VERSION,
-                      (unsigned long long)from);
+    return buf_printf(ret_text, "the database was migrated to version %zu (from version %llu)",
+                      VERSION, (unsigned long long)from);
 }
 
 /* ---- readers ---- */
@@ -261,8 +262,8 @@ static int warn_of_submitting_readers(struct db *db, struct buf *ret_text)
     for (int i = 0; i < PQntuples(rows); i++) {
         const char *role = PQgetvalue(rows, i, 0), *through = PQgetvalue(rows, i, 2);
         (void)buf_printf(ret_text,
-                         "\nThe role %s can read the views, and can also submit jobs. If it should "
-                         "only read, run this, and let it use the schema muster_views:\n"
+                         "\nThe role %s can read the views, and can also submit jobs. To make it "
+                         "read-only, run the following and have it use the schema muster_views:\n"
                          "  GRANT USAGE ON SCHEMA muster_views TO %s;\n"
                          "  GRANT SELECT ON %s TO %s;\n"
                          "  REVOKE USAGE ON SCHEMA muster FROM %s;%s",

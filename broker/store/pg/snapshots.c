@@ -56,7 +56,7 @@ static int append_checked_record(struct writing *w, const struct cursor *c)
     struct dec d;
     if (frame_open(c->table, c->key, c->value, &d))
         return write_set_put(&w->s->part, c->table, c->key, c->value);
-    snprintf(w->from->error, sizeof w->from->error, "a record of table %s is damaged",
+    snprintf(w->from->error, sizeof w->from->error, "a record in table %s is damaged",
              table_name(c->table));
     return MUSTER_EDAMAGED;
 }

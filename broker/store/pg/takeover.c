@@ -114,8 +114,8 @@ static void warn_of_termination(struct standby *s, uint64_t pid)
 {
     char text[SERVING_WHY_BYTES];
     snprintf(text, sizeof text,
-             "the active broker is silent; taking over as soon as its session has ended (process "
-             "%" PRIu64 " on the database server)",
+             "the active broker is not responding; taking over as soon as its session has ended "
+             "(process %" PRIu64 " on the database server)",
              pid);
     if (pid != s->terminated_pid)
         warn(s, text);
@@ -217,8 +217,8 @@ static int try_to_take_over(struct standby *s, uint64_t *ret_epoch)
 static void warn_if_unserved(struct standby *s, bool is_unserved)
 {
     if (is_unserved && !s->warned_unserved)
-        warn(s, "no broker is serving, but this standby cannot take over: fix the key "
-                "file or address that it reported earlier");
+        warn(s, "no broker is serving, but this standby cannot take over: fix the key file or "
+                "address reported earlier in this log");
     s->warned_unserved = is_unserved;
 }
 

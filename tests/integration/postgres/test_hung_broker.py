@@ -44,7 +44,7 @@ class WithStandby(HangCase):
     def test_own_disk(self) -> None:
         self.first.disk.writes.stall()
         self.assert_takeover_in_time()
-        self.assert_first_exits_because_of("own disk")
+        self.assert_first_exits_because_of("local disk")
 
     def check_hung_connection(self, delivered: slice) -> None:
         self.hang_commit_connection(delivered)

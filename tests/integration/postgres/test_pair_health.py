@@ -66,8 +66,8 @@ class Standby(Told, PairCase):
         self.wait_warning_shown_everywhere("standby_lags")
         self.assertEqual(self.metrics()["standbys"], 0)
         self.assertGreater(self.metrics()["standby_lag_seconds"], 3)
-        self.assertIn("the standby lags behind", self.first.log())
-        self.assertIn("lags behind and cannot", self.muster("brokers", "handover", status=3).err)
+        self.assertIn("the standby is lagging and", self.first.log())
+        self.assertIn("is lagging and cannot", self.muster("brokers", "handover", status=3).err)
         wait_for(lambda: "unresponsive" in self.run_musterd_probe(self.second_data)[1],
                  "silence")
         self.assertEqual(self.run_musterd_probe(self.second_data)[0], 1)
@@ -159,7 +159,7 @@ class FullDisk(Shared):
         first, _ = self.start_on_small_disk("first", "8m", "4m")
         first.wait_ready(READY)
         submit = self.cluster.start_muster("submit", "submit", "work", "--timeout=60s")
-        wait_for(lambda: "the broker's own disk is full" in first.log(), first.log)
+        wait_for(lambda: "local disk (not the database's) is full" in first.log(), first.log)
         self.postgres.sql("SELECT muster.submit('work');"
                           "UPDATE muster.inbox SET since = since - interval '2 min'", self.database)
         second, other = self.start_on_small_disk("second", "80m", "20m")

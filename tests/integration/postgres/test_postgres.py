@@ -50,7 +50,7 @@ class Shared(Case):
                           " TEMPLATE template0")
         self.cluster.settings["store"] = self.postgres.address_of(self.database)
         status, out, err = self.musterd("--migrate")
-        self.assertIn("prepared", out, f"status {status}: {err}")
+        self.assertIn("was migrated", out, f"status {status}: {err}")
 
     def musterd(self, *flags, store=None):
         """Runs musterd to its end, and returns (status, stdout, stderr)."""
@@ -109,7 +109,7 @@ class TakeOver(Shared):
         first.signal(signal.SIGSTOP)
         stopped = time.monotonic()
         second.wait_ready(READY)
-        self.assertRegex(second.log(), r"the active broker is silent.*process [1-9]\d* ")
+        self.assertRegex(second.log(), r"the active broker is not responding.*process [1-9]\d* ")
         worker.nothing_but(within=0.2)
         worker.credit(20)
         client.send("STATS", 99)
@@ -195,9 +195,10 @@ class Moving(Shared):
         self.wait_state(ended, "completed")
         first, second = self.cluster.folder / "first", self.cluster.folder / "second"
         self.muster("backup", first)
-        self.assertIn("shard 0: a broker serves it", self.musterd(f"--restore={first}")[2])
+        self.assertIn("shard 0: a broker is serving", self.musterd(f"--restore={first}")[2])
         self.cluster.broker.stop()
-        self.assertIn("shard 0: the database has jobs of it", self.musterd(f"--restore={first}")[2])
+        self.assertIn("shard 0: the database already has jobs",
+                      self.musterd(f"--restore={first}")[2])
 
         store = self.cluster.settings.pop("store")
         self.cluster.data = self.cluster.folder / "moved"
@@ -257,12 +258,12 @@ class Refused(Shared):
         self.postgres.sql("SELECT pg_reload_conf()")
         done = self.musterd(store=good.replace("muster@", "stranger@"))
         self.assertEqual(done[0], 2, done)
-        self.assertIn("it belongs in ~/.pgpass or the file that PGPASSFILE names", done[2])
+        self.assertIn("put the password in ~/.pgpass or in the file named by PGPASSFILE", done[2])
         self.postgres.sql("INSERT INTO muster.version VALUES (999)", self.database)
         for flags in ([], ["--migrate"]):
             done = self.musterd(*flags)
             self.assertEqual(done[0], 3, done)
-            self.assertIn("a newer musterd has changed the database", done[2])
+            self.assertIn("a newer musterd has migrated the database", done[2])
 
     def test_jobs_of_a_data_directory_are_not_forgotten(self):
         store = self.cluster.settings.pop("store")

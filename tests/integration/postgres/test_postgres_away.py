@@ -40,7 +40,8 @@ class Away(Shared):
         def health_gives_reason():
             answer = self.cluster.muster("--timeout=3s", "health")
             return answer.status == 1 and any(
-                line.startswith("database_away: nothing can be stored for ") and words in line
+                line.startswith("database_away: unable to store anything for the last ")
+                and words in line
                 for line in answer.out.splitlines())
         wait_for(health_gives_reason, lambda: f"{words}: {self.cluster.muster('health')!r}")
 
@@ -67,8 +68,8 @@ class Away(Shared):
         self.cluster.open_gate()
         until = time.monotonic() + 11
         self.wait_health_reason("PostgreSQL: ")
-        self.assertIn("nothing can be stored", self.assert_submit_busy())
-        away = "is unavailable: nothing can be stored"
+        self.assertIn("unable to store anything", self.assert_submit_busy())
+        away = "is unavailable: unable to store anything"
         for words in (["submit", "work"], ["queues"], ["list"], ["workers"], ["show", self.long]):
             self.muster_soon(away, *words, status=4)
         self.assertIn("database_away", self.muster("stats").out)
@@ -77,18 +78,18 @@ class Away(Shared):
         self.postgres.start()
         self.assertEqual(submit.wait(), 0, submit.log())
         self.assert_recovered()
-        self.assertIn("the database can be used again", self.broker.log())
+        self.assertIn("the database is available again", self.broker.log())
         self.assertEqual(self.muster("health").out, "healthy\n")
-        wait_for(lambda: "the database can be used again" in standby.log(), standby.log)
-        self.assertEqual(standby.log().count("the database cannot be used"), 1, standby.log())
+        wait_for(lambda: "the database is available again" in standby.log(), standby.log)
+        self.assertEqual(standby.log().count("the database is unavailable;"), 1, standby.log())
         self.broker.kill()
         standby.wait_ready(READY)
 
     def test_it_ends_without_a_database(self):
         standby = self.start_standby()
         self.postgres.signal_all(signal.SIGSTOP)
-        self.wait_health_reason("PostgreSQL does not answer")
-        wait_for(lambda: "PostgreSQL does not answer" in standby.log(), standby.log)
+        self.wait_health_reason("PostgreSQL is not responding")
+        wait_for(lambda: "PostgreSQL is not responding" in standby.log(), standby.log)
         began = quiet_time()
         self.assertEqual(standby.stop(), 0)
         self.assertLess(quiet_time() - began, 1)
@@ -97,7 +98,7 @@ class Away(Shared):
 
     def test_it_stands_still(self):
         self.postgres.signal_all(signal.SIGSTOP)
-        self.wait_health_reason("PostgreSQL does not answer")
+        self.wait_health_reason("PostgreSQL is not responding")
         self.assert_submit_busy()
         self.postgres.signal_all(signal.SIGCONT)
         self.assert_recovered()
@@ -141,7 +142,7 @@ class Away(Shared):
             other.stdin.flush()
             other.stdout.readline()
             self.cluster.open_gate()
-            self.wait_health_reason("end it, if need be by SELECT pg_terminate_backend(")
+            self.wait_health_reason("end it, if necessary with SELECT pg_terminate_backend(")
             self.assert_submit_busy()
             other.stdin.close()
             self.assert_recovered()
@@ -150,7 +151,8 @@ class Away(Shared):
 class Monitored(Told, PairCase):
     def test_the_broker_is_not_blamed(self):
         self.postgres.stop()
-        long_enough = re.compile(r"temporarily unavailable: nothing can be stored for (?![12] s)")
+        long_enough = re.compile(
+            r"temporarily unavailable: unable to store anything for the last (?![12] s)")
         wait_for(lambda: long_enough.search(self.ask("GET", "/readyz").body), self.web.log)
         metrics = self.metrics()
         self.assertEqual((metrics["up"], metrics["unhealthy_reason database_away"]), (1, 1))

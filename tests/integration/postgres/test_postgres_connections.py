@@ -180,7 +180,7 @@ class Settings(Connected):
         store = self.cluster.settings["store"].replace("muster@", "careless@")
         status, _, err = self.musterd(store=f"{store}&passfile={passfile}")
         self.assertEqual(status, 2)
-        self.assertIn(f"{passfile} cannot be used: it must belong to the broker's user", err)
+        self.assertIn(f"{passfile} cannot be used: it must be owned by the broker's user", err)
 
     def test_a_changed_password_is_read_again(self):
         passfile = self.cluster.folder / "pgpass"

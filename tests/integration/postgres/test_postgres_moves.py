@@ -56,7 +56,7 @@ class Moves(Moved):
         def start_check_and_submit(store):
             broker = self.cluster.start_broker(store=store)
             self.assertEqual(self.job_ids(), jobs)
-            self.assertNotRegex(broker.log(), "data file|lacks commits")
+            self.assertNotRegex(broker.log(), "data file|missing commits")
             jobs.append(self.submit("work", f"--idempotency-key={len(jobs)}"))
             self.assertEqual(self.submit("work", "--idempotency-key=0"), jobs[0])
             return broker
@@ -75,12 +75,12 @@ class Moves(Moved):
 
             broker = start_check_and_submit(self.store)
             standby = self.start_standby()
-            self.assertNotIn("lacks commits", standby.log())
-            self.assertIn("a broker serves it", self.restore(self.store, status=3))
+            self.assertNotIn("missing commits", standby.log())
+            self.assertIn("a broker is serving this shard", self.restore(self.store, status=3))
             standby.stop()
             broker.kill()
             self.assertIn(f": {len(jobs)} ready", self.restore(self.store))
-            self.assertIn("has jobs already", self.restore(self.store, status=2))
+            self.assertIn("already contains jobs", self.restore(self.store, status=2))
             self.assertIn("were already moved to", self.restore(
                 self.store, f"--data={self.cluster.folder}/standby", status=2))
             status, said = self.capture_failed_start(data=self.cluster.folder / "standby")
@@ -122,11 +122,11 @@ class Moves(Moved):
             self.assertEqual(self.submit("work", "--queue=q", "--unique=u"), job)
 
     def test_the_way_back_leaves_nothing_behind(self):
-        self.assertIn("has no jobs of it", self.restore(self.store, status=2))
+        self.assertIn("has no jobs for this shard", self.restore(self.store, status=2))
         self.assertIn("remove `store`", self.restore_into_database(self.store, status=2))
         self.cluster.start_broker().stop()
         self.sql("SELECT muster.submit('from.sql')")
-        self.assertIn("jobs from SQL wait", self.restore(self.store, status=2))
+        self.assertIn("from SQL are still waiting", self.restore(self.store, status=2))
         broker = self.cluster.start_broker()
         jobs = wait_for(self.job_ids, "the job from SQL")
         broker.stop()
@@ -142,7 +142,7 @@ class Moves(Moved):
         broker = self.cluster.start_broker(store=None)
         job = self.submit("work")
         broker.stop()
-        self.assertIn("the database has jobs of it",
+        self.assertIn("the database already has jobs",
                       self.restore_into_database(self.cluster.data, status=2))
         self.cluster.start_broker(store=None)
         self.assertEqual(self.job_ids(), [job])
@@ -211,7 +211,7 @@ class BackInTime(Moved):
         broker.stop()
         self.restore(self.store, f"--data={self.cluster.folder}/meanwhile")
         self.restore_into_database(aside)
-        self.assertNotIn("lacks commits", self.cluster.start_broker().log())
+        self.assertNotIn("missing commits", self.cluster.start_broker().log())
         self.assertEqual(self.job_ids(), [self.early, *self.late])
 
     def test_the_copy_survives_a_reboot_and_can_be_read(self):
@@ -226,7 +226,7 @@ class BackInTime(Moved):
 
     def assert_stops_for_lost_commits(self, broker):
         self.assertEqual(broker.wait(), 1)
-        self.assertIn("PostgreSQL lacks commits that it has confirmed", broker.log())
+        self.assertIn("PostgreSQL is missing commits that it had confirmed", broker.log())
         self.assertNotIn("another broker", broker.log())
 
     def test_under_a_broker_of_a_later_epoch(self):

@@ -28,25 +28,27 @@ class Rows(FromSql):
         for (_, value, words), reason in zip(cases, reasons):
             self.assertRegex(reason, words, value)
         self.assertEqual(len(self.cluster.client().all_jobs(kind="good")), len(cases) + 1)
-        self.assertNotIn("cannot take", self.cluster.broker.log_path.read_text("utf-8"))
+        self.assertNotIn("cannot fetch", self.cluster.broker.log_path.read_text("utf-8"))
 
 
 class Wrong(Rows):
     def test_any_column(self):
         options = [("null", "small object"), ("7", "small object"), ("[]", "small object"),
-                   ('{"queue": 7}', "queue: must be a text"), ('{"queue": null}', "texts"),
+                   ('{"queue": 7}', "queue: must be a string"), ('{"queue": null}', "texts"),
                    ('{"meta": {"a": 1}}', "texts"), ('{"meta": true}', "texts"),
-                   ('{"backoff": 1}', "backoff: must be a text"), ('{"backoff": "é"}', "backoff"),
-                   ('{"traceparent": 55}', "must be a text"), ('{"delay": "1s"}', "whole number"),
+                   ('{"backoff": 1}', "backoff: must be a string"),
+                   ('{"backoff": "é"}', "backoff"),
+                   ('{"traceparent": 55}', "must be a string"), ('{"delay": "1s"}', "whole number"),
                    ('{"priority": 1.5}', "whole number"), ('{"at": 1e100000}', "numbers"),
-                   ('{"idempotency_key": "a"}', "no option"), ('{"dealy": 1}', "no option"),
+                   ('{"idempotency_key": "a"}', "unknown option"),
+                   ('{"dealy": 1}', "unknown option"),
                    ('{"temporary_keys": 2}', "temporary_keys"),
                    ('{"ordered": 1, "group_key": ""}', "ordered needs group_key"),
                    ('{"ordered": 2, "group_key": "g"}', "ordered")]
         cases = [("options", f"'{value}'", words) for value, words in options] + [
             ("options", "jsonb_build_object('meta', repeat('x', 20000))", "small object"),
             ("options", "jsonb_build_object('meta', repeat('x', 2000000))", "small object"),
-            ("options", "jsonb_build_object(repeat('é', 300), 1)", "no option"),
+            ("options", "jsonb_build_object(repeat('é', 300), 1)", "unknown option"),
             ("options", "jsonb_build_object('unique_key', repeat('x', 5000))", "unique.*256"),
             ("kind", "''", "kind"), ("kind", "repeat('é', 64)", "kind"),
             ("kind", "repeat('k', 1000000)", "kind: too long"),
@@ -92,7 +94,8 @@ class Ascii(Rows):
             ("kind", self.bad), ("key", self.bad), ("args", f"to_jsonb({self.bad}::text)"),
             ("options", f"jsonb_build_object('meta', {self.bad})"))]
         euro = r"convert_from('\xe282ac', 'UTF8')"
-        cases += [("options", f"jsonb_build_object('x' || repeat({euro}, 200), 1)", "no option")]
+        cases += [("options", f"jsonb_build_object('x' || repeat({euro}, 200), 1)",
+                   "unknown option")]
         self.insert_bad_and_good_rows(cases)
         self.sql(f"SELECT muster.submit('k', to_jsonb({euro}), idempotency_key => 'euro')")
         self.cluster.start_broker()
@@ -175,10 +178,10 @@ class Log(FromSql):
         self.cluster.start_broker()
         session = self.open_session()
         session.sql("BEGIN; LOCK TABLE muster.inbox")
-        self.wait_logged("cannot take jobs from SQL")
-        self.assertRegex(self.cluster.broker.log(), "cannot take jobs from SQL.*lock")
+        self.wait_logged("cannot fetch jobs submitted from SQL")
+        self.assertRegex(self.cluster.broker.log(), "cannot fetch jobs submitted from SQL.*lock")
         session.sql("COMMIT")
-        self.wait_logged("taking jobs from SQL again")
+        self.wait_logged("resumed fetching jobs submitted from SQL")
 
     def test_it_names_refused_jobs_but_not_all(self):
         self.start_broker_and_intake(max_payload=1024)

@@ -65,7 +65,7 @@ class StandbyStart(Shared):
         self.cluster.start_broker()
         self.postgres.sql("CREATE ROLE reader LOGIN; GRANT USAGE ON SCHEMA muster TO reader;"
                           "GRANT SELECT ON ALL TABLES IN SCHEMA muster TO reader", self.database)
-        self.assert_refused(2, "permission denied for writing",
+        self.assert_refused(2, "permission denied to write",
                             store=self.cluster.settings["store"].replace("muster@", "reader@"))
 
     def test_a_port_that_is_taken(self) -> None:

@@ -80,7 +80,7 @@ class WrongStore(Moved):
             self.assert_refused("check `store` and `shard`", store=other)
             self.assert_refused("no jobs for shard 1", shard=1)
             (self.cluster.data / "postgresql/boot").write_text("another\n")
-        self.assertNotIn("lacks commits", self.assert_serves([self.job]))
+        self.assertNotIn("missing commits", self.assert_serves([self.job]))
 
     def test_a_database_that_is_emptied_under_a_standby(self) -> None:
         self.leave_a_job()

@@ -178,7 +178,7 @@ static void a_hanging_statement_is_reported(void **state)
     struct intake_status after = intake_status(intake);
     intake_stop(&intake);
     assert_true(during.stopped_ms >= 2000);
-    assert_non_null(strstr(during.why, "does not answer"));
+    assert_non_null(strstr(during.why, "is not responding"));
     assert_int_equal(after.waiting, 1);
     assert_int_equal(after.refused, 2);
     assert_in_range(after.oldest_ms, 5000, 25000);
