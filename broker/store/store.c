@@ -294,7 +294,7 @@ int store_commit(struct store *s, struct batch **batches, size_t count, char *wh
         batches[i]->ops_committed = 0;
     s->why[0] = '\0';
     if (s->dead) {
-        snprintf(why, why_size, "the store has failed before: start again");
+        snprintf(why, why_size, "the store failed earlier: restart the broker");
         return MUSTER_EIO;
     }
     uint64_t from = clock_us();

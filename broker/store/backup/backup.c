@@ -69,8 +69,8 @@ static int check_spare(struct copying *c)
     if (spare >= c->floor)
         return 0;
     snprintf(c->why, c->why_size,
-             "%.80s has %llu MiB left, of which %llu MiB are the disk reserve: a backup takes "
-             "space that the jobs may need; free or add some",
+             "%.80s has %llu MiB left, of which %llu MiB are the disk reserve: a backup would use "
+             "space that the jobs may need; free up or add disk space",
              c->b->data, mib(spare), mib(reserve));
     return MUSTER_EDISK_RESERVE;
 }
@@ -155,7 +155,7 @@ static int copy_record(struct copying *c, const struct cursor *at)
     if (!frame_open(at->table, at->key, at->value, &d)) {
         c->b->fatal = true;
         snprintf(c->why, c->why_size,
-                 "a record of table %s is damaged: stop the broker and run musterd --salvage",
+                 "a record in table %s is damaged: stop the broker and run musterd --salvage",
                  table_name(at->table));
         return MUSTER_EDAMAGED;
     }
@@ -287,8 +287,8 @@ static int check_lasting(struct copying *c)
     if (lifetime != MOUNT_UNTIL_STOP)
         return 0;
     snprintf(c->why, c->why_size,
-             "%.120s is private to the broker's service (systemd's PrivateTmp) and vanishes when "
-             "it stops; use a directory such as /var/backups/muster",
+             "%.120s is private to the broker's service (systemd's PrivateTmp) and is deleted when "
+             "the service stops; use a directory such as /var/backups/muster",
              c->b->directory);
     return MUSTER_EINVAL;
 }

@@ -73,7 +73,7 @@ static int copy_tables(struct compacting *x)
     if (!error)
         error = describe_error(x, engine_lmdb_sync(x->to), x->to, x->new);
     if (!error && x->records != x->c->found.verify.records) {
-        snprintf(x->why, x->why_size, "%.200s changed while it was copied", x->old);
+        snprintf(x->why, x->why_size, "%.200s changed while it was being copied", x->old);
         error = MUSTER_EINUSE;
     }
     return error;
@@ -150,7 +150,7 @@ static int verify_data_file(struct compacting *x)
     struct inspection *found = &x->c->found;
     int error = inspect(found, x->c->data, x->why, x->why_size);
     if (!error && found->is_backup) {
-        snprintf(x->why, x->why_size, "%.150s is a backup and cannot be made smaller", x->c->data);
+        snprintf(x->why, x->why_size, "%.150s is a backup and cannot be compacted", x->c->data);
         error = MUSTER_EINVAL;
     }
     if (!error && found->verify.problems) {

@@ -38,10 +38,10 @@ static int explain_absence(const char *directory, char *why, size_t why_size)
     bool unready = file_find(directory, BACKUP_UNREADY, why, why_size) == 0 ||
                    file_find(directory, BACKUP_FILE, why, why_size) == 0;
     snprintf(why, why_size, "%.150s %s", directory,
-             unready ? "has an unfinished backup, which cannot be used"
+             unready ? "contains an unfinished backup, which cannot be used"
              : there ? "is not a data directory (it has no " DATA_FILE
                        ") or a backup (it has no " MANIFEST_FILE ")"
-                     : "is not there");
+                     : "does not exist");
     return MUSTER_ENOTFOUND;
 }
 
@@ -58,7 +58,7 @@ static int find_file(struct inspection *x, const char *directory, char path[FILE
     if (error == MUSTER_ENOTFOUND)
         return explain_absence(directory, why, why_size);
     if (error == MUSTER_EDENIED && access(directory, X_OK) != 0)
-        return file_failed(why, why_size, "look into", directory);
+        return file_failed(why, why_size, "access", directory);
     return error
                ? error
                : file_path(path, directory, x->is_backup ? BACKUP_FILE : DATA_FILE, why, why_size);
@@ -135,7 +135,8 @@ static int verify(struct verify *v, char *why, size_t why_size)
     uint64_t format;
     int error = read_format(v->engine, &format);
     if (!error && format > STORE_FORMAT) {
-        snprintf(why, why_size, "it was written by a newer version (format %llu); use that version",
+        snprintf(why, why_size,
+                 "the store was written by a newer version (format %llu); use that version",
                  (unsigned long long)format);
         error = MUSTER_ENEWER;
     } else {
@@ -199,7 +200,7 @@ static void compare(struct inspection *x)
     if (!x->is_backup || v->problems || v->records == x->manifest.records)
         return;
     char text[VERIFY_TEXT_BYTES];
-    snprintf(text, sizeof(text), "the manifest says %llu records, but there are %llu",
+    snprintf(text, sizeof(text), "the manifest lists %llu records, but %llu were found",
              (unsigned long long)x->manifest.records, (unsigned long long)v->records);
     found(v, text);
 }

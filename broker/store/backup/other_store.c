@@ -69,7 +69,7 @@ int other_store_check_embedded(const char *data, char *why, size_t why_size)
     if (has_file(data, COPY_BOOT_FILE) && has_file(data, "../" COPY_FOLDER "/" COPY_BOOT_FILE)) {
         snprintf(why, why_size,
                  "%.200s is only the local copy of a database: set `store`, and set `data` "
-                 "(--data) to the folder above",
+                 "(--data) to the parent directory",
                  data);
         return MUSTER_EINVAL;
     }
@@ -91,7 +91,7 @@ int other_store_check_database(const char *data, uint32_t shard, char *why, size
                  shard, data);
     else if (has_file(data, DATA_MOVED) && !folder_has_local_copy(data))
         snprintf(why, why_size,
-                 "the jobs of %.120s were moved to PostgreSQL, but this database has no jobs for "
+                 "the jobs in %.120s were moved to PostgreSQL, but this database has no jobs for "
                  "shard %u: check `store` and `shard`",
                  data, shard);
     else

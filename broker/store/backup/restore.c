@@ -73,7 +73,7 @@ static int copy_file(struct restoring *x, const char *to)
     if (!error)
         error = file_copy(from, to, &bytes, &sum, NULL, NULL, x->why, x->why_size);
     if (!error && is_backup && (bytes != m->bytes || sum != m->sum)) {
-        snprintf(x->why, x->why_size, "%.150s changed while it was copied", from);
+        snprintf(x->why, x->why_size, "%.150s changed while it was being copied", from);
         error = MUSTER_EDAMAGED;
     }
     return error;
@@ -129,7 +129,8 @@ static int check_backup(struct restoring *x)
         return error;
     if (!r->found.is_backup && !r->moves) {
         snprintf(x->why, x->why_size,
-                 "%.120s is a data directory, not a backup; start musterd with it, or with a copy",
+                 "%.120s is a data directory, not a backup; start musterd directly on it or on a "
+                 "copy of it",
                  r->backup);
         return MUSTER_EINVAL;
     }
@@ -146,7 +147,7 @@ static int check_target(struct restoring *x)
     bool made;
     struct stat st;
     if (stat(x->r->data, &st) != 0) /* claiming it creates it and its parents */
-        return errno == ENOENT ? 0 : file_failed(x->why, x->why_size, "look for", x->r->data);
+        return errno == ENOENT ? 0 : file_failed(x->why, x->why_size, "access", x->r->data);
     return folder_for_new(x->r->data, LOCK_FILE, &made, x->why, x->why_size);
 }
 

@@ -92,7 +92,7 @@ static void compare(struct verify *v, const struct queue_tally *q, const char *w
                     uint64_t counted)
 {
     if (said != counted)
-        verify_problem(v, TABLE_QUEUE, q->name, "%s is %llu, but there are %llu", what,
+        verify_problem(v, TABLE_QUEUE, q->name, "%s: %llu recorded, %llu found", what,
                        (unsigned long long)said, (unsigned long long)counted);
 }
 
@@ -103,7 +103,8 @@ static void compare_counters(struct verify *v)
     for (const struct queue_tally *q; (q = strmap_next(&v->queues, &at)) != NULL;) {
         const struct queue_counters *c = &q->record.counters;
         if (!q->has_row)
-            verify_problem(v, TABLE_QUEUE, q->name, "a lane names this queue, and it has no row");
+            verify_problem(v, TABLE_QUEUE, q->name,
+                           "a lane refers to this queue, but the queue has no row");
         compare(v, q, "ready", c->ready, q->ready);
         compare(v, q, "scheduled", c->scheduled, q->scheduled);
         compare(v, q, "blocked", c->blocked, q->blocked);
@@ -113,7 +114,8 @@ static void compare_counters(struct verify *v)
         compare(v, q, "bytes of parked jobs", q->record.parked_bytes, q->parked_bytes);
         compare(v, q, "blocked in lines", c->blocked, q->in_lines);
         if (q->balance.active || q->balance.blocked || q->balance.reserved)
-            verify_problem(v, TABLE_QUEUE, q->name, "one of its groups miscounts its jobs");
+            verify_problem(v, TABLE_QUEUE, q->name,
+                           "a group in this queue has incorrect job counts");
     }
     at = 0;
     for (const struct lane_tally *l; (l = idmap_next(&v->lanes, &at, NULL)) != NULL;) {
@@ -123,17 +125,20 @@ static void compare_counters(struct verify *v)
                            (unsigned long long)l->rows_seen);
         if (l->priorities_seen & ~l->priorities)
             verify_problem(v, TABLE_LANE, key_u32(&k, l->number),
-                           "jobs have priorities that it does not name");
+                           "the lane has jobs with priorities that are not recorded for it");
     }
     verify_batch_counts(v);
     if (v->format && !v->has_store_id)
-        verify_problem(v, TABLE_META, slice_str(META_ID), "it is not there");
+        verify_problem(v, TABLE_META, slice_str(META_ID), "the store ID is missing");
     if (v->id_high > ID_MAX)
-        verify_problem(v, TABLE_META, slice_str(META_ID_HIGH), "no broker has come that far");
+        verify_problem(v, TABLE_META, slice_str(META_ID_HIGH),
+                       "the highest recorded ID is out of range");
     if (v->id_seen > v->id_high)
-        verify_problem(v, TABLE_META, slice_str(META_ID_HIGH), "there are higher ids");
+        verify_problem(v, TABLE_META, slice_str(META_ID_HIGH),
+                       "the store contains IDs above the highest recorded ID");
     if (v->schedule_seen > v->schedule_high)
-        verify_problem(v, TABLE_META, slice_str(META_SCHEDULE_HIGH), "there are higher numbers");
+        verify_problem(v, TABLE_META, slice_str(META_SCHEDULE_HIGH),
+                       "the store contains schedule numbers above the highest recorded number");
 }
 
 /* ---- meta, marks, sessions, keys ---- */
@@ -202,7 +207,7 @@ static int check_client(struct verify *v, struct slice key, struct slice value)
     int error =
         engine_get(v->engine, TABLE_CLIENT_USE, key_use(&k, r.used_ms / HOUR_MS, key.data), &use);
     if (error == MUSTER_ENOTFOUND)
-        verify_problem(v, TABLE_CLIENT, key, "it is not in the list by last use");
+        verify_problem(v, TABLE_CLIENT, key, "the session is missing from the last-use index");
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
@@ -230,7 +235,8 @@ static int check_client_use(struct verify *v, struct slice key, struct slice val
         return verify_damaged(v, TABLE_CLIENT_USE, key);
     int error = client_of(v, slice_of(key.data + 8, SESSION_ID_BYTES));
     if (!error && (!v->client.exists || v->client.record.used_ms / HOUR_MS != key_u64_at(key, 0)))
-        verify_problem(v, TABLE_CLIENT_USE, key, "no session was used last in that hour");
+        verify_problem(v, TABLE_CLIENT_USE, key,
+                       "the index entry does not match any session's last use");
     return error;
 }
 
@@ -244,7 +250,7 @@ static int check_submitted(struct verify *v, struct slice key, struct slice valu
         return verify_damaged(v, TABLE_SUBMITTED, key);
     int error = client_of(v, key);
     if (!error && !v->client.exists)
-        verify_problem(v, TABLE_SUBMITTED, key, "its client session is not there");
+        verify_problem(v, TABLE_SUBMITTED, key, "the client session does not exist");
     return error;
 }
 
@@ -260,9 +266,10 @@ static int check_done(struct verify *v, struct slice key, struct slice value)
         return error;
     uint64_t number = key_u64_at(key, SESSION_ID_BYTES);
     if (!v->client.exists)
-        verify_problem(v, TABLE_DONE, key, "its client session is not there");
+        verify_problem(v, TABLE_DONE, key, "the client session does not exist");
     else if (number <= v->client.record.done_taken || number > v->client.record.done_last)
-        verify_problem(v, TABLE_DONE, key, "its client session does not know this number");
+        verify_problem(v, TABLE_DONE, key,
+                       "the sequence number is out of range for the client session");
     return 0;
 }
 

@@ -24,14 +24,15 @@ static int check_blocked_waiter(struct verify *v, struct slice key, const struct
             error =
                 row_get(v->reader, TABLE_LINE, key_waiter(&k, job_batch.number, job->head.id), &d);
         if (error)
-            return verify_report_unless(v, TABLE_JOB, key, error, false,
-                                        "it is not in its batch's line");
+            return verify_report_unless(
+                v, TABLE_JOB, key, error, false,
+                "the job is missing from the wait list of a batch it is waiting for");
         enum waiter_verdict one = job_batch_waiter_verdict(&job_batch, job->spec.run_if);
         all = one > all ? one : all;
         swept = swept || (job_batch.sweep_from && job_batch.sweep_from <= job->head.id);
     }
     return verify_report_unless(v, TABLE_JOB, key, 0, swept || all == WAITER_WAITS,
-                                "it is blocked, and its batches do not keep it back");
+                                "the job is marked as blocked, but no batch is blocking it");
 }
 
 int tally_job_in_batches(struct verify *v, struct slice key, const struct record *job,
@@ -62,7 +63,7 @@ int verify_waiter_in_line(struct verify *v, struct slice key)
         good = !error && job_batch.number == key_u64_at(key, 0);
     }
     return verify_report_unless(v, TABLE_LINE, key, error, good,
-                                "no such job waits for this batch");
+                                "the entry does not match any job waiting for this batch");
 }
 
 int verify_batch_on_agenda(struct verify *v, struct slice key)
@@ -71,7 +72,7 @@ int verify_batch_on_agenda(struct verify *v, struct slice key)
     int error = job_batch_read(v->reader, agenda_key_batch_name(key), &job_batch);
     return verify_report_unless(v, TABLE_TURN, key, error,
                                 !error && job_batch.agenda_ms == agenda_key_time_ms(key),
-                                "no batch has this time");
+                                "the timer entry does not match any batch");
 }
 
 int verify_batch(struct verify *v, struct slice key, struct slice value)
@@ -98,7 +99,7 @@ int verify_batch(struct verify *v, struct slice key, struct slice value)
         return 0;
     uint64_t at_ms = job_batch.sweep_from ? AGENDA_WAITERS_MS : job_batch.agenda_ms;
     int error = row_get(v->reader, TABLE_TURN, key_agenda(&k, at_ms, key), &d);
-    return verify_report_unless(v, TABLE_BATCH, key, error, !error, "it is not on the agenda");
+    return verify_report_unless(v, TABLE_BATCH, key, error, !error, "the batch has no timer entry");
 }
 
 int tally_unfinished_row(struct verify *v, struct slice key, struct slice value)
@@ -132,11 +133,13 @@ void verify_batch_counts(struct verify *v)
     for (int state = 0; state < JOB_BATCH_STATE_COUNT; state++)
         totals |= v->batches.in_state[state];
     if (v->batches.pending || v->batches.parked || v->batches.stopping)
-        verify_problem(v, TABLE_BATCH, SLICE_EMPTY, "a batch miscounts its members");
+        verify_problem(v, TABLE_BATCH, SLICE_EMPTY, "a batch has an incorrect member count");
     if (v->batches.waiters)
-        verify_problem(v, TABLE_BATCH, SLICE_EMPTY, "a batch miscounts its waiters");
+        verify_problem(v, TABLE_BATCH, SLICE_EMPTY,
+                       "a batch has an incorrect count of waiting jobs");
     if (v->batches.results)
-        verify_problem(v, TABLE_BATCH, SLICE_EMPTY, "a batch miscounts its results");
+        verify_problem(v, TABLE_BATCH, SLICE_EMPTY, "a batch has an incorrect result count");
     if (totals)
-        verify_problem(v, TABLE_UNFINISHED, SLICE_EMPTY, "it does not agree with the batches");
+        verify_problem(v, TABLE_UNFINISHED, SLICE_EMPTY,
+                       "the table is inconsistent with the stored batches");
 }

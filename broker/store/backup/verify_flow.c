@@ -49,7 +49,7 @@ int tally_job_in_group(struct verify *v, struct slice key, const struct record *
         return 0;
     int error = read_group_of_job(v, job, &g);
     return verify_report_unless(v, TABLE_JOB, key, error, !error && g.state.owner == job->head.id,
-                                "it is ordered and ready, and does not own its group");
+                                "the job is ordered and ready, but is not the owner of its group");
 }
 
 /* A group that waits only for a time or a worker would be forgotten without a row in the flow
@@ -68,7 +68,7 @@ static int verify_group_is_indexed(struct verify *v, struct slice key, struct sl
         (error || memcmp(key_band_index(&k, &first, g->state.active).data, g->index_key,
                          g->index_key_len) != 0))
         return verify_report_unless(v, TABLE_GROUP, key, error, false,
-                                    "its turn is not that of its first job");
+                                    "the group's index entry does not match its first job");
     if (!g->index_key_len) {
         error = error ? error : group_effective_limit(v->reader, queue, &g->state, &limit);
         if (error || group_find_obstacle(&g->state, &limit, first.id, first.ordered, 0).until_ms ==
@@ -80,7 +80,8 @@ static int verify_group_is_indexed(struct verify *v, struct slice key, struct sl
     struct slice index_row =
         g->index_key_len ? group_current_index_key(&k, g, key) : key_queue_sweep(&k, queue);
     error = row_get(v->reader, TABLE_TURN, index_row, &d);
-    return verify_report_unless(v, TABLE_GROUP, key, error, !error, "its turn is not there");
+    return verify_report_unless(v, TABLE_GROUP, key, error, !error,
+                                "the group's index entry is missing");
 }
 
 int verify_group(struct verify *v, struct slice key, struct slice value)
@@ -110,7 +111,7 @@ int verify_group(struct verify *v, struct slice key, struct slice value)
     error = job_get(v->reader, g.state.owner, &owner);
     bool good = !error && owner.spec.ordered && slice_eq(group_key_of_job(v, &owner, &k), key);
     return verify_report_unless(v, TABLE_GROUP, key, error, good,
-                                "its owner is not one of its ordered jobs");
+                                "the group's owner is not one of its ordered jobs");
 }
 
 /* Each row names a different blocked job. So no row is missing if there are as many rows as blocked
@@ -136,7 +137,7 @@ int verify_line_row(struct verify *v, struct slice key, struct slice value)
                 job.head.lane == r.lane && job.head.priority == r.priority &&
                 job.spec.ordered == r.ordered && slice_eq(key_line(&k, g.line, &r), key);
     return verify_report_unless(v, TABLE_LINE, key, error, good,
-                                "no such job is blocked in this line");
+                                "the entry does not match any blocked job in this group");
 }
 
 /* The row stands for the groups of its queue that follow `position`. */
@@ -163,7 +164,8 @@ int verify_flow_index_row(struct verify *v, struct slice key, struct slice value
         return verify_sweep_position(v, key, r.group);
     int error = group_read(v->reader, r.group, &g);
     good = !error && slice_eq(group_current_index_key(&k, &g, r.group), key);
-    return verify_report_unless(v, TABLE_TURN, key, error, good, "no group has this turn");
+    return verify_report_unless(v, TABLE_TURN, key, error, good,
+                                "the index entry does not match any group");
 }
 
 int verify_and_tally_stopping_run(struct verify *v, struct slice key, struct slice value)
@@ -182,7 +184,8 @@ int verify_and_tally_stopping_run(struct verify *v, struct slice key, struct sli
     if (q)
         q->balance.active += verify_weight(r.group);
     int error = row_get(v->reader, TABLE_JOB, key, &d);
-    return verify_report_unless(v, TABLE_STOPPING, key, error, error != 0, "its job has not ended");
+    return verify_report_unless(v, TABLE_STOPPING, key, error, error != 0,
+                                "the run is marked as stopping, but its job has not ended");
 }
 
 int verify_limit(struct verify *v, struct slice key, struct slice value)
@@ -200,5 +203,5 @@ int verify_unique_key_matches_job(struct verify *v, struct slice key, uint64_t i
     bool good = error || (job.spec.unique_key.len <= KEY_MAX_BYTES &&
                           slice_eq(key_unique(&k, job.head.lane, job.spec.unique_key), key));
     return verify_report_unless(v, TABLE_KEY, key, error, good,
-                                "its job does not have this unique key");
+                                "the referenced job does not have this unique key");
 }

@@ -30,7 +30,8 @@ static struct lane_tally *lane_of(struct verify *v, enum table table, struct sli
 {
     struct lane_tally *lane = idmap_get(&v->lanes, number);
     if (!lane)
-        verify_problem(v, table, key, "it names lane %u, which is not there", (unsigned)number);
+        verify_problem(v, table, key, "the record refers to lane %u, which does not exist",
+                       (unsigned)number);
     return lane;
 }
 
@@ -43,10 +44,11 @@ static int check_reference(struct verify *v, struct slice key, uint64_t id)
         return error;
     const struct job_head *h = &job.head;
     if (!good)
-        verify_problem(v, TABLE_READY, key, "it refers to a job that does not exist");
+        verify_problem(v, TABLE_READY, key, "the record refers to a job that does not exist");
     else if (h->state != JOB_READY || h->lane != key_u32_at(key, 0) || h->priority != key.data[4] ||
              h->seq != key_u64_at(key, 5))
-        verify_problem(v, TABLE_READY, key, "the job that it refers to waits elsewhere");
+        verify_problem(v, TABLE_READY, key,
+                       "the referenced job has a different state or queue position");
     return 0;
 }
 
@@ -54,11 +56,13 @@ static int check_whole_job(struct verify *v, struct slice key, const struct reco
 {
     verify_saw_id(v, job->head.id);
     if (job->head.flags & JOB_SCHEDULE)
-        verify_problem(v, TABLE_READY, key, "a run of a schedule that has no row by id");
+        verify_problem(v, TABLE_READY, key,
+                       "the job was created by a schedule, but has no row in the job table");
     if (job->spec.group_key.len)
-        verify_problem(v, TABLE_READY, key, "a job with a group that has no row by id");
+        verify_problem(v, TABLE_READY, key,
+                       "the job belongs to a group, but has no row in the job table");
     if (job->head.flags & (JOB_STEPS | JOB_ASLEEP))
-        verify_problem(v, TABLE_READY, key, "a job with steps that has no row by id");
+        verify_problem(v, TABLE_READY, key, "the job has steps, but has no row in the job table");
     return tally_job_in_batches(v, key, job, NULL);
 }
 
@@ -67,7 +71,7 @@ int verify_ready(struct verify *v, struct slice key, struct slice value)
     struct record r;
     bool ref;
     if (key.len != KEY_READY_BYTES || key.data[4] >= PRIORITY_COUNT) {
-        verify_problem(v, TABLE_READY, key, "its key is none of this table");
+        verify_problem(v, TABLE_READY, key, "the key is not valid for this table");
         return 0;
     }
     if (ready_decode(v->reader, key, value, &r, &ref) != 0)
@@ -95,7 +99,7 @@ static int check_place(struct verify *v, struct slice key, const struct job_head
     if (error && error != MUSTER_ENOTFOUND)
         return error;
     if (waits != (h->state == JOB_READY) || (waits && row_kind(value) != ROW_REF)) {
-        verify_problem(v, TABLE_JOB, key, "its lane says otherwise than its state");
+        verify_problem(v, TABLE_JOB, key, "the job's state is inconsistent with the ready table");
         return 0;
     }
     if (h->state == JOB_SCHEDULED && !(h->flags & JOB_BLOCKED))
@@ -105,7 +109,8 @@ static int check_place(struct verify *v, struct slice key, const struct job_head
     else
         return 0;
     if (!error && !good)
-        verify_problem(v, TABLE_JOB, key, "it is %s, and not in that list",
+        verify_problem(v, TABLE_JOB, key,
+                       "the job is %s, but is missing from the index for that state",
                        job_state_name((enum job_state)h->state));
     return error;
 }
@@ -147,7 +152,7 @@ int verify_due(struct verify *v, struct slice key, struct slice value)
     int error = look_up_job(v, key_u64_at(key, 8), &r, &good);
     if (!error && (!good || r.head.state != JOB_SCHEDULED || r.head.flags & JOB_BLOCKED ||
                    r.head.due_ms != key_u64_at(key, 0)))
-        verify_problem(v, TABLE_DUE, key, "no job is due then");
+        verify_problem(v, TABLE_DUE, key, "the index entry does not match any scheduled job");
     return error;
 }
 
@@ -165,13 +170,14 @@ int verify_parked(struct verify *v, struct slice key, struct slice value)
     if (error)
         return error;
     if (!good || r.head.state != JOB_PARKED || r.head.lane != p.lane)
-        verify_problem(v, TABLE_PARKED, key, "no such job is parked");
+        verify_problem(v, TABLE_PARKED, key, "the record does not match any parked job");
     struct lane_tally *lane = lane_of(v, TABLE_PARKED, key, p.lane);
     if (lane)
         lane->queue->parked_bytes += p.bytes;
     error = verify_look_up(v, TABLE_PARKED_AT, key_pair(&k, p.at_ms, id), &listed, &good);
     if (!error && !good)
-        verify_problem(v, TABLE_PARKED, key, "it is not in the list by time");
+        verify_problem(v, TABLE_PARKED, key,
+                       "the job is missing from the time index of parked jobs");
     return error;
 }
 
@@ -185,7 +191,7 @@ int verify_parked_at(struct verify *v, struct slice key, struct slice value)
         return verify_damaged(v, TABLE_PARKED_AT, key);
     int error = verify_look_up(v, TABLE_PARKED, key_u64(&k, key_u64_at(key, 8)), &d, &good);
     if (!error && !(good && parked_decode(&d, &p) && p.at_ms == key_u64_at(key, 0)))
-        verify_problem(v, TABLE_PARKED_AT, key, "no job was parked then");
+        verify_problem(v, TABLE_PARKED_AT, key, "the index entry does not match any parked job");
     return error;
 }
 
@@ -200,7 +206,7 @@ int verify_attempt(struct verify *v, struct slice key, struct slice value)
         return verify_damaged(v, TABLE_ATTEMPT, key);
     int error = engine_get(v->engine, TABLE_JOB, key_u64(&k, key_u64_at(key, 0)), &job);
     if (error == MUSTER_ENOTFOUND)
-        verify_problem(v, TABLE_ATTEMPT, key, "its job is not there");
+        verify_problem(v, TABLE_ATTEMPT, key, "the attempt belongs to a job that does not exist");
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
@@ -212,13 +218,14 @@ int verify_history(struct verify *v, struct slice key, struct slice value)
     if (key.len != 8 || !frame_open(TABLE_HISTORY, key, value, &d) || !history_row_good(d, &ids))
         return verify_damaged(v, TABLE_HISTORY, key);
     if (!history_row_follows(v->history_last, key_u64_at(key, 0)))
-        verify_problem(v, TABLE_HISTORY, key, "its number does not follow that of the row before");
+        verify_problem(v, TABLE_HISTORY, key, "the row number is out of sequence");
     v->history_last = key_u64_at(key, 0);
     for (uint32_t i = 0; i < ids.len / 8; i++) {
         uint64_t id = slice_u64_at(ids, i);
         int error = engine_get(v->engine, TABLE_JOB, key_u64(&k, id), &job);
         if (!error)
-            verify_problem(v, TABLE_HISTORY, key, "job %016llx of it has not ended",
+            verify_problem(v, TABLE_HISTORY, key,
+                           "job %016llx is in the history, but has not ended",
                            (unsigned long long)id);
         else if (error != MUSTER_ENOTFOUND)
             return error;

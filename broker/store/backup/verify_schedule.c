@@ -49,9 +49,9 @@ int verify_schedule(struct verify *v, struct slice key, struct slice value)
     if (error)
         return error;
     if (!has_state)
-        verify_problem(v, TABLE_SCHEDULE, key, "its state is not there");
+        verify_problem(v, TABLE_SCHEDULE, key, "the schedule's state is missing");
     if (v->schedule_valid && !v->schedule_valid(r.name, r.definition))
-        verify_problem(v, TABLE_SCHEDULE, key, "its definition cannot be read");
+        verify_problem(v, TABLE_SCHEDULE, key, "the schedule's definition cannot be read");
     return note_name(v, key, number, r.name);
 }
 
@@ -70,7 +70,8 @@ int verify_schedule_state(struct verify *v, struct slice key, struct slice value
     if (error)
         return error;
     if (!exists)
-        verify_problem(v, TABLE_SCHEDULE_STATE, key, "its schedule is not there");
+        verify_problem(v, TABLE_SCHEDULE_STATE, key,
+                       "the record belongs to a schedule that does not exist");
     for (size_t i = 0; i < state.runs.len / 8; i++)
         verify_saw_id(v, slice_u64_at(state.runs, i));
     if (!state.last.judged_ms)
@@ -80,7 +81,8 @@ int verify_schedule_state(struct verify *v, struct slice key, struct slice value
         verify_look_up(v, TABLE_LEDGER, key_ledger(&k, number, state.last.nominal_ms), &row, &kept);
     if (kept && ledger_decode(&row, state.last.nominal_ms, &last) &&
         (last.verdict != state.last.verdict || last.job != state.last.job))
-        verify_problem(v, TABLE_SCHEDULE_STATE, key, "the ledger says otherwise of its last row");
+        verify_problem(v, TABLE_SCHEDULE_STATE, key,
+                       "the schedule's last run does not match the ledger");
     return error;
 }
 
@@ -123,6 +125,7 @@ int verify_ledger(struct verify *v, struct slice key, struct slice value)
     verify_saw_id(v, row.job);
     int error = schedule_of(v, key_u32_at(key, 0));
     if (!error && !v->schedule.exists)
-        verify_problem(v, TABLE_LEDGER, key, "its schedule is not there");
+        verify_problem(v, TABLE_LEDGER, key,
+                       "the record belongs to a schedule that does not exist");
     return error;
 }

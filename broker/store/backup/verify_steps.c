@@ -18,7 +18,8 @@ static int check_parked_bytes_cover_steps(struct verify *v, struct slice key,
     bool listed;
     int error = verify_look_up(v, TABLE_PARKED, key, &d, &listed);
     if (listed && parked_decode(&d, &parked) && parked.bytes < step_totals_bytes(totals))
-        verify_problem(v, TABLE_PARKED, key, "its bytes do not cover the job's steps");
+        verify_problem(v, TABLE_PARKED, key,
+                       "the recorded size is smaller than the size of the job's steps");
     return error;
 }
 
@@ -35,9 +36,9 @@ static int check_steps(struct verify *v, struct slice key, const struct job_head
         error = step_read_awaited(v->reader, job, page, &awaited);
     if (error || !totals_match(&totals, &list))
         return verify_report_unless(v, TABLE_JOB, key, error, false,
-                                    "its steps do not match their totals");
+                                    "the job's steps do not match the recorded totals");
     if (job->flags & JOB_ASLEEP && !is_scheduled_with_open_wait(job, awaited))
-        verify_problem(v, TABLE_JOB, key, "it is asleep, but does not wait for an open step");
+        verify_problem(v, TABLE_JOB, key, "the job is asleep, but is not waiting for an open step");
     return job->state == JOB_PARKED ? check_parked_bytes_cover_steps(v, key, &totals) : 0;
 }
 
@@ -61,8 +62,9 @@ static int check_totals_row(struct verify *v, struct slice key, struct slice val
     v->steps.id = key_u64_at(key, 0);
     v->steps.left = totals.count;
     int error = job_get(v->reader, v->steps.id, &job);
-    return verify_report_unless(v, TABLE_STEP, key, error, !error && job.head.flags & JOB_STEPS,
-                                "no such job has steps");
+    return verify_report_unless(
+        v, TABLE_STEP, key, error, !error && job.head.flags & JOB_STEPS,
+        "the step totals belong to a job that does not exist or has no steps");
 }
 
 /* Finds surplus rows of steps. Missing rows are found when their job is checked. */
@@ -76,6 +78,6 @@ int verify_step(struct verify *v, struct slice key, struct slice value)
     if (v->steps.id == key_u64_at(key, 0) && v->steps.left > 0)
         v->steps.left--;
     else
-        verify_problem(v, TABLE_STEP, key, "the totals of its job do not count it");
+        verify_problem(v, TABLE_STEP, key, "the step is not counted in its job's totals");
     return 0;
 }

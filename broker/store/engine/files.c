@@ -62,7 +62,7 @@ int file_path(char ret[FILE_PATH_BYTES], const char *directory, const char *name
 {
     if (snprintf(ret, FILE_PATH_BYTES, "%s/%s", directory, name) < FILE_PATH_BYTES)
         return 0;
-    snprintf(why, why_size, "the path has more than %d bytes", FILE_PATH_BYTES - 1);
+    snprintf(why, why_size, "the path is longer than %d bytes", FILE_PATH_BYTES - 1);
     return MUSTER_EINVAL;
 }
 
@@ -74,7 +74,7 @@ int file_find(const char *directory, const char *name, char *why, size_t why_siz
     if (error || lstat(path, &st) == 0)
         return error;
     return errno == ENOENT || errno == ENOTDIR ? MUSTER_ENOTFOUND
-                                               : file_failed(why, why_size, "look for", path);
+                                               : file_failed(why, why_size, "access", path);
 }
 
 int folder_find_data(const char *directory, char *why, size_t why_size)
@@ -87,7 +87,7 @@ int folder_find_data(const char *directory, char *why, size_t why_size)
     if (stat(path, &st) == 0)
         return st.st_size ? 0 : MUSTER_ENOTFOUND;
     return errno == ENOENT || errno == ENOTDIR ? MUSTER_ENOTFOUND
-                                               : file_failed(why, why_size, "look for", path);
+                                               : file_failed(why, why_size, "access", path);
 }
 
 /* Fails if the folder has any entry except `besides`. The root of a filesystem may have
@@ -105,7 +105,7 @@ static int check_empty(const char *directory, const char *besides, char *why, si
         bool unready = strstr(e->d_name, ".unfinished") ||
                        (strcmp(e->d_name, BACKUP_FILE) == 0 &&
                         file_find(directory, MANIFEST_FILE, why, why_size) == MUSTER_ENOTFOUND);
-        snprintf(why, why_size, "%.120s is not empty: it has %.60s%s", directory, e->d_name,
+        snprintf(why, why_size, "%.120s is not empty: it contains %.60s%s", directory, e->d_name,
                  unready ? ", left over from an unfinished copy; remove it" : "");
         error = MUSTER_EINVAL;
     }
@@ -129,7 +129,7 @@ int folder_create(const char *directory, char *why, size_t why_size)
             continue;
         *p = '\0';
         if (mkdir(path, 0700) != 0 && errno != EEXIST)
-            error = file_failed(why, why_size, "make the directory", path);
+            error = file_failed(why, why_size, "create the directory", path);
         *p = at;
         if (at == '\0')
             break;
@@ -154,8 +154,8 @@ int folder_for_new(const char *directory, const char *besides, bool *ret_made, c
         return 0;
     }
     if (errno != ENOENT)
-        return file_failed(why, why_size, "make", directory);
-    snprintf(why, why_size, "cannot make %.150s: its parent directory does not exist", directory);
+        return file_failed(why, why_size, "create", directory);
+    snprintf(why, why_size, "cannot create %.150s: its parent directory does not exist", directory);
     return MUSTER_ENOTFOUND;
 }
 
@@ -222,7 +222,7 @@ int file_sum(const char *path, uint64_t *ret_bytes, uint32_t *ret_sum, file_step
 static int open_new(const char *path, char *why, size_t why_size, int *ret)
 {
     *ret = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return *ret < 0 ? file_failed(why, why_size, "make", path) : 0;
+    return *ret < 0 ? file_failed(why, why_size, "create", path) : 0;
 }
 
 /* Also reports errors that only close() returns. */

@@ -42,7 +42,7 @@ static bool bad(struct checking *c, uint64_t page, const char *fault)
 static bool claim(struct checking *c, uint64_t page)
 {
     if (page < 2 || page >= c->pages)
-        return bad(c, page, "a reference leads out of the file");
+        return bad(c, page, "a page reference is out of range");
     uint8_t bit = (uint8_t)(1u << (page & 7));
     if (c->seen[page >> 3] & bit)
         return bad(c, page, "a page is used twice");
@@ -78,7 +78,7 @@ static bool check_large(struct checking *c, struct walk *w, uint64_t page, uint6
             return false;
     const uint8_t *p = page_at(c, page);
     if (!page_header_matches(p, page, PAGE_LARGE) || number_at(p + 12, 4) != count)
-        return bad(c, page, "the head of a large value is wrong");
+        return bad(c, page, "the header of a large value is invalid");
     w->large += count;
     *ret = slice_of(p + PAGE_HEAD, (size_t)size);
     return true;
@@ -89,7 +89,7 @@ static bool check_free_list(struct checking *c, uint64_t page, struct slice list
 {
     uint64_t count = list.len >= 8 ? number_at(list.data, 8) : UINT64_MAX;
     if (count > list.len / 8 - (list.len >= 8))
-        return bad(c, page, "a list of free pages is cut");
+        return bad(c, page, "a list of free pages is truncated");
     uint64_t before = UINT64_MAX;
     for (uint64_t i = 1; i <= count; i++) {
         uint64_t free_page = number_at(list.data + i * 8, 8);
@@ -109,7 +109,7 @@ static bool check_leaf_node(struct checking *c, struct walk *w, uint64_t page, c
     uint64_t inside = flags & NODE_LARGE ? 8 : size;
     if (flags & ~(uint64_t)(NODE_LARGE | NODE_DB) || (flags & NODE_DB && size != DB_BYTES) ||
         (flags & NODE_DB) != (w->tree == TREE_MAIN ? NODE_DB : 0))
-        return bad(c, page, "a row is of no known sort");
+        return bad(c, page, "a row has an unknown type");
     if (inside > room - NODE_HEAD - key.len)
         return bad(c, page, "a row is longer than its page");
     *ret_size = (uint32_t)(NODE_HEAD + key.len + inside);
@@ -137,7 +137,7 @@ static bool node_at(struct checking *c, enum tree tree, uint64_t page, const uin
     uint32_t upper = (uint32_t)number_at(p + 14, 2);
     uint32_t offset = (uint32_t)number_at(p + PAGE_HEAD + index * 2, 2);
     if (offset < upper || offset & 1 || offset + NODE_HEAD > c->page_bytes)
-        return bad(c, page, "a row lies outside of its page");
+        return bad(c, page, "a row offset is out of bounds");
     ret->at = p + offset;
     ret->room = c->page_bytes - offset;
     uint32_t len = (uint32_t)number_at(ret->at + 6, 2);
@@ -186,7 +186,7 @@ static bool check_nodes(struct checking *c, struct walk *w, uint64_t page, unsig
         used += (size + 1) & ~1u;
     }
     return used == c->page_bytes - number_at(p + 14, 2) ||
-           bad(c, page, "rows do not fill the page as it says");
+           bad(c, page, "the row sizes do not match the page header");
 }
 
 static bool check_page(struct checking *c, struct walk *w, uint64_t page, unsigned depth,
@@ -198,9 +198,9 @@ static bool check_page(struct checking *c, struct walk *w, uint64_t page, unsign
     uint32_t lower = (uint32_t)number_at(p + 12, 2), upper = (uint32_t)number_at(p + 14, 2);
     bool branch = depth > 1;
     if (!page_header_matches(p, page, branch ? PAGE_BRANCH : PAGE_LEAF))
-        return bad(c, page, "it is not the page that it should be");
+        return bad(c, page, "the page header has the wrong page number or type");
     if (lower <= PAGE_HEAD || lower & 1 || lower > upper || upper > c->page_bytes)
-        return bad(c, page, "its bounds are wrong");
+        return bad(c, page, "the page bounds are invalid");
     if (branch)
         w->branches++;
     else
@@ -214,18 +214,18 @@ static bool check_tree(struct checking *c, struct db db, enum tree tree)
     if (db.root == NO_ROOT)
         return (db.depth == 0 && db.entries == 0) || bad(c, 0, "an empty tree has rows");
     if (db.depth == 0 || db.depth > DEPTH_MAX || (tree == TREE_TABLE && db.flags != 0))
-        return bad(c, db.root, "the root of a tree is wrong");
+        return bad(c, db.root, "the root of a tree is invalid");
     if (!check_page(c, &w, db.root, db.depth, SLICE_EMPTY, SLICE_EMPTY))
         return false;
     bool adds_up = w.branches == db.branches && w.leaves == db.leaves && w.large == db.large &&
                    w.entries == db.entries;
-    return adds_up || bad(c, db.root, "the size of a tree is wrong");
+    return adds_up || bad(c, db.root, "the recorded size of a tree is incorrect");
 }
 
 static bool read_meta(struct checking *c, uint64_t index, struct meta *ret)
 {
     if (c->size < index * c->page_bytes + PAGE_MIN)
-        return bad(c, index, "the file is cut");
+        return bad(c, index, "the file is truncated");
     const char *fault = meta_parse(page_at(c, index), index, ret);
     return !fault || bad(c, index, fault);
 }
@@ -241,9 +241,9 @@ static bool choose_meta(struct checking *c, struct meta *ret)
         return false;
     *ret = first.txn > second.txn ? first : second;
     if (!metas_are_consistent(&first, &second))
-        return bad(c, 1, "the two meta pages do not fit");
+        return bad(c, 1, "the two meta pages are inconsistent");
     if (ret->last_page >= c->size / c->page_bytes)
-        return bad(c, 1, "the file is cut");
+        return bad(c, 1, "the file is truncated");
     c->pages = ret->last_page + 1;
     return true;
 }

@@ -58,7 +58,7 @@ static int check_access(const char *directory, const char *name, int mode, char 
     error = file_failed(why, why_size, "use", path);
     size_t len = strlen(why);
     if (theirs)
-        snprintf(why + len, why_size - len, " (it belongs to user %u): chown -R %u %.150s",
+        snprintf(why + len, why_size - len, " (it is owned by user %u): run chown -R %u %.150s",
                  st.st_uid, geteuid(), directory);
     return error;
 }
@@ -108,7 +108,7 @@ static int take_lock(int directory_fd, const char *directory, enum claim_mode mo
 {
     int fd;
     if (open_lock(directory_fd, mode, &fd) != 0)
-        return file_failed(why, why_size, "open the file lock in", directory);
+        return file_failed(why, why_size, "open the lock file in", directory);
     if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
         int error = MUSTER_EINUSE;
         if (errno == EWOULDBLOCK) {
@@ -138,14 +138,16 @@ int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size)
     static const struct {
         const char *file, *text;
     } rows[] = {
-        {MANIFEST_FILE, "is a backup: restore it with musterd --restore into another directory"},
-        {BACKUP_FILE, "has an unfinished backup; use another directory"},
-        {BACKUP_UNREADY, "has an unfinished backup; use another directory"},
-        {DATA_UNREADY, "has an unfinished restore; empty it and restore again"},
-        {DATA_MOVED, "has only old jobs, which were moved to PostgreSQL: set `store`, or move them "
-                     "back with musterd --restore postgresql://USER@HOST/DATABASE"},
-        {WAL_FILE, "has " WAL_FILE ", but the " DATA_FILE " that needs it is missing or empty: put "
-                   "that back, or save what the log has with musterd --salvage"},
+        {MANIFEST_FILE, "is a backup: restore it into another directory with musterd --restore"},
+        {BACKUP_FILE, "contains an unfinished backup; use another directory"},
+        {BACKUP_UNREADY, "contains an unfinished backup; use another directory"},
+        {DATA_UNREADY, "contains an unfinished restore; empty it and restore again"},
+        {DATA_MOVED,
+         "contains only an old copy of jobs that were moved to PostgreSQL: set `store`, or move "
+         "them back with musterd --restore postgresql://USER@HOST/DATABASE"},
+        {WAL_FILE, "has " WAL_FILE ", but the " DATA_FILE
+                   " that goes with it is missing or empty: put that file back, or recover the "
+                   "jobs in the log with musterd --salvage"},
     };
     int error = folder_find_data(directory, why, why_size);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]) && error == MUSTER_ENOTFOUND; i++) {

@@ -94,9 +94,9 @@ static inline const char *meta_parse(const uint8_t *page, uint64_t index, struct
                          .last_page = number_at(m + 24 + 2 * DB_BYTES, 8),
                          .txn = number_at(m + 32 + 2 * DB_BYTES, 8)};
     if (bytes < PAGE_MIN || bytes > PAGE_MAX || (bytes & (bytes - 1)))
-        return "the page size is wrong";
+        return "the page size is invalid";
     /* Transactions alternate between the two meta pages. */
-    return ret->txn == 0 || ret->txn % 2 == index ? NULL : "its transaction is wrong";
+    return ret->txn == 0 || ret->txn % 2 == index ? NULL : "its transaction ID is invalid";
 }
 
 /* The two meta pages are one transaction apart, except in a new file. */

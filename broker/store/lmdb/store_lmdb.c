@@ -408,8 +408,8 @@ static int check_or_create_file(struct lmdb_engine *l, const struct store_option
                                          : error;
     /* The first two releases leave an empty file if their first start is cut. */
     if (options->warn && folder_find_data(options->directory, why, why_size) == MUSTER_ENOTFOUND)
-        options->warn(DATA_FILE " is empty, so the broker starts without jobs; if it had any, "
-                                "stop it and restore a backup");
+        options->warn(DATA_FILE " is empty, so the broker is starting with no jobs; if there "
+                                "should be jobs, stop the broker and restore a backup");
     return lmdb_check(path, CHECK_BYTES, why, why_size);
 }
 

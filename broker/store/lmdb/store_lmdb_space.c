@@ -116,7 +116,7 @@ int engine_lmdb_used_bytes(struct engine *e, uint64_t *ret)
     int rc = mdb_env_info(l->env, &info);
     if (!rc)
         *ret = (info.me_last_pgno + 1) * l->page_bytes;
-    return lmdb_translate_error(&l->base, rc, "looking at the environment");
+    return lmdb_translate_error(&l->base, rc, "reading LMDB environment information");
 }
 
 /* Returns the bytes that are available for new pages. Counting free pages is slow, so it is done

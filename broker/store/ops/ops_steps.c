@@ -436,7 +436,7 @@ static int apply_signal(struct step_edit *x)
     /* After a retry from the start, the results of an earlier call must not close the new one. */
     if (!error && x->request->origin.len && !step_has_origin(x->step, x->request->origin))
         return refuse_step_request(x, MUSTER_ECONFLICT,
-                                   "the job has no step of this name with that origin");
+                                   "the job has no step with this name and origin");
     if (!error && x->step->signals.len)
         return answer_signal_without_change(x, x->step, hash);
     if (!error && has_timed_out(x)) {

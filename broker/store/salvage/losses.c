@@ -117,11 +117,12 @@ int losses_report_identified_jobs(struct rebuild *r)
 
 static void report_queue_losses(struct rebuild *r, const struct queue *queue)
 {
-    char strays[96] = "";
+    char strays[128] = "";
     const struct queue_balance *b = strmap_get(&r->balances, queue->name);
     if (b->strays)
         snprintf(strays, sizeof strays,
-                 "; older or newer copies of %" PRIu64 " jobs were saved, maybe of others",
+                 "; older or newer copies of %" PRIu64
+                 " jobs were saved, but they may not be the lost jobs",
                  b->strays);
     if (missing_job_count(b))
         rebuild_report_note(r, NOTE_LOSS,
@@ -201,7 +202,7 @@ static void report_job_losses(struct rebuild *r)
     bool uncounted = is_table_incomplete(r, TABLE_QUEUE) || is_table_incomplete(r, TABLE_LANE);
     if (uncounted && (is_table_incomplete(r, TABLE_READY) || is_table_incomplete(r, TABLE_JOB)))
         rebuild_report_note(r, NOTE_LOSS,
-                            "may be lost: any number of jobs, since their counts are lost");
+                            "may be lost: any number of jobs, because the job counts were lost");
     if (!r->remains->file || (!uncounted && missing <= r->named))
         return;
     report_ready_gaps(r);
@@ -227,23 +228,25 @@ static void report_lost_commits(struct rebuild *r)
 void losses_report(struct rebuild *r)
 {
     static const char *const contents[TABLE_COUNT] = {
-        [TABLE_QUEUE] = "totals of queues, and which ones were paused",
-        [TABLE_MARK] = "which jobs were running, so one may start beside its earlier run",
+        [TABLE_QUEUE] = "queue totals, and which queues were paused",
+        [TABLE_MARK] = "which jobs were running, so a job may start while its earlier run is still "
+                       "in progress",
         [TABLE_WORKER] = "which workers were drained",
-        [TABLE_CLIENT] = "sessions of clients, so a submit that was under way may be stored twice",
-        [TABLE_SUBMITTED] = "answers to submits, so one that was under way may be stored twice",
-        [TABLE_DONE] = "ends of jobs that clients were waiting for",
+        [TABLE_CLIENT] = "client sessions, so a submit that was in progress may be stored twice",
+        [TABLE_SUBMITTED] =
+            "replies to submits, so a submit that was in progress may be stored twice",
+        [TABLE_DONE] = "outcomes of jobs that clients were waiting for",
         [TABLE_KEY] = "idempotency keys, so a repeated submit may create a second job",
         [TABLE_ATTEMPT] = "earlier attempts of jobs",
         [TABLE_HISTORY] = "finished jobs",
-        [TABLE_SCHEDULE] = "schedules; a scheduler applies its file again when it starts",
+        [TABLE_SCHEDULE] = "schedules; a scheduler reapplies its file when it starts",
         [TABLE_LEDGER] = "past runs in the history of schedules",
-        [TABLE_DEFAULTS] = "defaults of job options",
+        [TABLE_DEFAULTS] = "default job options",
         [TABLE_CHECKPOINT] = "checkpoints, so their jobs start from the beginning",
-        [TABLE_LIMIT] = "limits and holds of queues and kinds",
-        [TABLE_GROUP] = "limits and holds of single groups",
+        [TABLE_LIMIT] = "limits and holds on queues and kinds",
+        [TABLE_GROUP] = "limits and holds on individual groups",
         [TABLE_BATCH] = "batches that have no live jobs",
-        [TABLE_RESULT] = "results that batches keep",
+        [TABLE_RESULT] = "results stored in batches",
         [TABLE_STEP] = "steps and signals of jobs",
     };
     if (r->remains->commits_lost)

@@ -158,7 +158,7 @@ static int copy_defaults(struct rebuild *r, enum table table, struct slice key, 
     struct defaults defaults;
     if (remains_is_stray_setting(r->remains, value) && frame_open(table, key, value, &d) &&
         defaults_decode(&d, key, &defaults))
-        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: defaults of %s %.*s",
+        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: defaults for %s %.*s",
                             defaults.of_kind ? "kind" : "queue", SLICE_FMT(defaults.name));
     return rebuild_copy_row_if_valid(r, table, key, value);
 }
@@ -170,7 +170,7 @@ static int copy_limit(struct rebuild *r, enum table table, struct slice key, str
                                          [LIMIT_OF_EACH_GROUP] = "each group in queue"};
     struct limit_row limit;
     if (remains_is_stray_setting(r->remains, value) && limit_row_decode(key, value, &limit))
-        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: limit of %s %.*s",
+        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: limit for %s %.*s",
                             scopes[limit.scope], SLICE_FMT(limit.name));
     return rebuild_copy_row_if_valid(r, table, key, value);
 }
@@ -207,7 +207,7 @@ static int copy_schedule(struct rebuild *r, enum table table, struct slice key, 
     if (is_stray || !has_state)
         rebuild_report_note(r, NOTE_PAUSED, "paused: schedule %.*s, %s", SLICE_FMT(schedule.name),
                             is_stray ? "which may have been changed or deleted"
-                                     : "whose state is lost");
+                                     : "whose state was lost");
     return engine_put(r->to->engine, table, key, value, PUT_SET);
 }
 

@@ -156,14 +156,15 @@ static int copy_job_batch(struct rebuild *r, enum table table, struct slice key,
     bool could_grow = job_batch_state(&job_batch) < JOB_BATCH_FAILED || c->pending || c->parked;
     if (missing) {
         rebuild_report_note(r, NOTE_BATCH,
-                            "cannot complete: batch %.*s lacks %" PRIu64 " of its %" PRIu64
+                            "cannot complete: batch %.*s is missing %" PRIu64 " of its %" PRIu64
                             " members",
                             SLICE_FMT(key), missing, job_batch.members);
     } else if (r->remains->commits_lost && could_grow && !job_batch_cannot_complete(&job_batch)) {
         missing = 1;
-        rebuild_report_note(r, NOTE_BATCH,
-                            "cannot complete: batch %.*s may have got members in the lost commits",
-                            SLICE_FMT(key));
+        rebuild_report_note(
+            r, NOTE_BATCH,
+            "cannot complete: batch %.*s may have gained members in the lost commits",
+            SLICE_FMT(key));
     }
     return repair_and_write_batch(r, key, &job_batch, c, missing);
 }
@@ -178,8 +179,7 @@ static int recreate_lost_job_batch(struct rebuild *r, struct job_batch_census *c
                                   .created_ms = now_ms,
                                   .sealed_ms = now_ms,
                                   .queue = c->queue};
-    rebuild_report_note(r, NOTE_BATCH,
-                        "cannot complete: batch %.*s has lost the count of its members",
+    rebuild_report_note(r, NOTE_BATCH, "cannot complete: batch %.*s has lost its member count",
                         SLICE_FMT(c->name));
     return repair_and_write_batch(r, c->name, &job_batch, c, 1);
 }

@@ -55,7 +55,7 @@ static int copy_group(struct rebuild *r, enum table table, struct slice key, str
     }
     bool is_stray = remains_is_stray_setting(r->remains, value);
     if (is_stray)
-        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: limit of group %.*s in queue %.*s",
+        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: limit for group %.*s in queue %.*s",
                             SLICE_FMT(name), SLICE_FMT(queue));
     if (is_stray || !can_own_group(r, group.state.owner, key))
         group.state.owner = 0;
@@ -104,11 +104,10 @@ static int pause_queue_for_strays(struct rebuild *r, const struct lane *lane)
     if (balance->held_back)
         return 0;
     balance->held_back = true;
-    rebuild_report_note(
-        r, NOTE_PAUSED,
-        "paused: queue %.*s has older copies of scheduled or ordered jobs; look at these "
-        "first",
-        SLICE_FMT(lane->queue_name));
+    rebuild_report_note(r, NOTE_PAUSED,
+                        "paused: queue %.*s has older copies of scheduled or ordered jobs; review "
+                        "them before resuming the queue",
+                        SLICE_FMT(lane->queue_name));
     return rebuild_pause_queue(r, lane);
 }
 
@@ -136,17 +135,17 @@ static int hold_back_stale_job(struct rebuild *r, const struct lane *lane, struc
     if (error)
         return error;
     if (!early && head->state != JOB_PARKED)
-        return park_job(r, job, "only an older copy was left, so it may have ended since");
+        return park_job(r, job, "only an older copy was found, so the job may have already ended");
     report_unchanged_job(r, head,
-                         early ? "only an older copy was left, so it may have been cancelled"
-                               : "only an older copy was left, so it may have been deleted");
+                         early ? "only an older copy was found, so the job may have been cancelled"
+                               : "only an older copy was found, so the job may have been deleted");
     return 0;
 }
 
 static int park_or_report_lost_steps(struct rebuild *r, struct found_job *job)
 {
     static const char reason[] =
-        "steps or signals may be lost; a retry runs such steps again, and waits for such signals";
+        "steps or signals may be lost; a retry will rerun lost steps and wait for lost signals";
     const struct job_head *head = &job->record.head;
     bool early = is_not_yet_due(r, head);
     if (!early && head->state != JOB_PARKED)
@@ -160,7 +159,8 @@ static int park_or_report_lost_steps(struct rebuild *r, struct found_job *job)
 static int park_waiter(struct rebuild *r, struct found_job *job, struct slice batch)
 {
     char reason[REASON_BYTES];
-    snprintf(reason, sizeof reason, "it waited for batch %.*s; a retry runs it without that",
+    snprintf(reason, sizeof reason,
+             "the job was waiting for batch %.*s; a retry will run it without waiting",
              SLICE_FMT(batch));
     job->record.head.flags &= ~(uint32_t)JOB_AWAITS;
     return park_job(r, job, reason);

@@ -58,7 +58,7 @@ static int ensure_queue(struct rebuild *r, struct slice name)
         return 0;
     if (!slice_is(name, UNKNOWN_QUEUE))
         rebuild_report_note(r, NOTE_PAUSED,
-                            "paused: queue %.*s, since it is unknown whether it was paused before",
+                            "paused: queue %.*s, because it may have been paused before",
                             SLICE_FMT(name));
     return add_queue(r, name, NULL);
 }
@@ -108,8 +108,7 @@ static int add_guessed_lane(struct rebuild *r, uint32_t number, const struct lan
 {
     rebuild_report_note(
         r, NOTE_PAUSED,
-        "paused: queue %.*s; some jobs that are listed as %.*s may be of another kind, so "
-        "read their args",
+        "paused: queue %.*s; some jobs listed as %.*s may be of another kind, so check their args",
         SLICE_FMT(record->queue), SLICE_FMT(record->kind));
     return add_lane_and_pause_queue(r, number, record);
 }
@@ -121,8 +120,8 @@ static int add_unknown_lane(struct rebuild *r, uint32_t number)
     const struct lane_record record = {.queue = slice_str(UNKNOWN_QUEUE), .kind = slice_str(kind)};
     rebuild_report_note(r, NOTE_PAUSED,
                         "paused: queue " UNKNOWN_QUEUE
-                        "; its jobs of kind %s have lost their real queue "
-                        "and kind, so read their args and submit them again",
+                        "; its jobs of kind %s have lost their original queue and kind, so check "
+                        "their args and submit them again",
                         kind);
     return add_lane_and_pause_queue(r, number, &record);
 }

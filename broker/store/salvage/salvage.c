@@ -202,7 +202,7 @@ static int salvage_under_lock(struct salvaging *s)
     size_t len = strlen(s->why);
     if (error == MUSTER_ENOSPACE)
         snprintf(s->why + len, s->why_size - len,
-                 "; there must be room for two more copies of the jobs. Free some, or copy the "
+                 "; there must be room for two more copies of the jobs. Free up space, or copy the "
                  "directory to a larger disk and salvage it there");
     return error;
 }
@@ -232,7 +232,7 @@ void salvage_append_damaged_backup_advice(int error, char *why, size_t why_size)
     if (error == MUSTER_EDAMAGED)
         snprintf(why + len, why_size - len,
                  ". To save what can still be read, copy its " BACKUP_FILE " to an empty data "
-                 "directory as " DATA_FILE ", and run musterd --salvage on that");
+                 "directory as " DATA_FILE ", and run musterd --salvage on that directory");
 }
 
 int salvage_run(struct salvage *x, char *why, size_t why_size)

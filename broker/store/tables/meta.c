@@ -43,7 +43,7 @@ static int make(struct store *s)
 {
     struct enc e;
     if (getrandom(s->store_id, sizeof(s->store_id), 0) != (ssize_t)sizeof(s->store_id)) {
-        snprintf(s->why, sizeof(s->why), "the system provides no random numbers");
+        snprintf(s->why, sizeof(s->why), "cannot get random numbers from the operating system");
         return MUSTER_EIO;
     }
     int error = row_begin(s, sizeof(s->store_id), &e);
@@ -71,8 +71,8 @@ int meta_check(struct store *s)
         return error;
     if (format > STORE_FORMAT) {
         snprintf(s->why, sizeof(s->why),
-                 "it was written by a newer version (format %llu, this program knows %d): use that "
-                 "version",
+                 "the store was written by a newer version (format %llu, but this musterd supports "
+                 "up to %d): use that version",
                  (unsigned long long)format, STORE_FORMAT);
         return MUSTER_ENEWER;
     }

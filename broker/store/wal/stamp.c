@@ -95,7 +95,7 @@ static int refuse_newer_log(struct engine *e, const char *directory, char *why, 
         return error;
     snprintf(why, why_size,
              "%.130s/" WAL_FILE " is newer than " DATA_FILE ": put back the " DATA_FILE
-             " that belongs to it",
+             " that goes with it",
              directory);
     return MUSTER_EDAMAGED;
 }
@@ -106,8 +106,8 @@ static int refuse_log_without_store(const char *directory, char *why, size_t why
     int error = file_find(directory, WAL_FILE, why, why_size);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    snprintf(why, why_size, "%.150s has " WAL_FILE ", but its " DATA_FILE " has no store",
-             directory);
+    snprintf(why, why_size,
+             "%.150s has " WAL_FILE ", but its " DATA_FILE " does not contain a store", directory);
     return MUSTER_EDAMAGED;
 }
 

@@ -273,7 +273,7 @@ static int read_whole_log(const char *directory, uint8_t *log, char *why, size_t
     if (n < 0)
         error = file_failed(why, why_size, "read", path);
     else if (n < WAL_BYTES)
-        error = report_damage(directory, "is cut short", why, why_size);
+        error = report_damage(directory, "is truncated", why, why_size);
     close(fd);
     return error;
 }

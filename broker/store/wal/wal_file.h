@@ -12,8 +12,9 @@
 #define WAL_CHANGES_MAX ((64u << 10) - WAL_HEAD_BYTES) /* bytes of changes in one record */
 
 #define WAL_TORN_WARNING                                                                           \
-    "the last record of data.wal is incomplete and does not count. After a power cut, nothing "    \
-    "acknowledged is lost; otherwise the file may be damaged, and the last commits lost"
+    "the last record of data.wal is incomplete and was ignored. If this follows a power failure, " \
+    "no acknowledged data was lost; otherwise the file may be damaged and the last commits may "   \
+    "be lost"
 
 struct wal_round {
     uint64_t file;   /* the file's random ID, so that no job's payload can pass for a record */

@@ -103,11 +103,11 @@ class Backup(Case):
         nothing = self.folder / "nothing"
         for flags, status, words in (
                 (["--verify", "--data", data], 3, "in use by process"),
-                (["--verify", "--data", nothing], 2, "is not there"),
+                (["--verify", "--data", nothing], 2, "does not exist"),
                 (["--verify", "--data", self.folder], 2, "is not a data directory"),
                 (["--verify", "--restore", backup, "--data", nothing], 2, "use only one of"),
                 (["--restore"], 2, "needs a value"),
-                (["--restore", nothing, "--data", self.folder / "new"], 2, "is not there"),
+                (["--restore", nothing, "--data", self.folder / "new"], 2, "does not exist"),
                 (["--restore", backup, "--data", data], 2, "is not empty"),
                 (["--data", backup, *(f"--{key}={value}" for key, value in ANYWHERE.items())],
                  3, "--restore")):

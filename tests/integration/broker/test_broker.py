@@ -62,7 +62,7 @@ class Starting(Case):
         (self.cluster.folder / "file").touch()
         status, log = self.ended(data=self.cluster.folder / "file" / "data")
         self.assertEqual(status, 2, log)
-        self.assertIn("cannot make", log)
+        self.assertIn("cannot create", log)
 
     def test_wrong_settings(self):
         path = self.file("lease: 10s\nheartbeet: 1s\n")

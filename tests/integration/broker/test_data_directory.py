@@ -330,7 +330,7 @@ class Crashed(DataDirectory):
         file.rename(away)
         status, _, err = self.musterd(*self.cluster.broker_command()[1:])
         self.assertEqual(status, 3, err)
-        self.assertIn("put that back", err)
+        self.assertIn("put that file back", err)
         away.rename(file)
         self.start_and_expect_jobs()
 

@@ -62,7 +62,7 @@ class Rows(Salvaging):
     def test_a_batch_that_lost_a_member_fails_and_its_callback_waits_for_a_person(self):
         self.salvage_and_check(
             mdb=data_file_with_corrupt_args(filter_original_jobs(batch="import-5")[7]))
-        self.assertIn("batch import-5 lacks 1 of its 399 members", self.said)
+        self.assertIn("batch import-5 is missing 1 of its 399 members", self.said)
         callbacks = {name: filter_original_jobs(after=[name])[0]["id"]
                      for name in ("import-5", "import-6")}
         worker = self.cluster.raw_worker(queues=["import"], slots=200, credit=200)

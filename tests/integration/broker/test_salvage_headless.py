@@ -39,8 +39,9 @@ class Headless(Salvaging):
         self.assertEqual((self.json("limit", "list"), self.json("defaults", "list")), before)
         self.assertTrue(self.schedules()["digest"]["paused"])
         self.assertIn("paused: schedule digest, which may have been changed", report)
-        for name in ("limit of kind crm.call", "limit of queue sync", "defaults of kind crm.call",
-                     "limit of each group in queue sync", "limit of group shop in queue sync"):
+        for name in ("limit for kind crm.call", "limit for queue sync",
+                     "defaults for kind crm.call", "limit for each group in queue sync",
+                     "limit for group shop in queue sync"):
             self.assertIn(f"may be outdated: {name}\n", report)
 
     def test_the_newest_schedule_survives_the_loss_of_either_meta_page(self):

@@ -191,7 +191,7 @@ static void other_folders_are_refused(void **state)
     snprintf(path, sizeof(path), "%s/file", p.root);
     close(open(path, O_CREAT | O_WRONLY, 0600));
     assert_int_equal(take(fx, p.root, &b), MUSTER_EINVAL);
-    assert_non_null(strstr(fx->why, "it has file"));
+    assert_non_null(strstr(fx->why, "it contains file"));
     assert_int_equal(take(fx, path, &b), MUSTER_EINVAL);
     assert_int_equal(access(path, F_OK), 0);
     /* Twice. */
@@ -440,15 +440,15 @@ static void verify_finds_what_does_not_fit(void **state)
         enum table table;
         const char *text;
     } rows[] = {
-        {TABLE_LANE, "names lane"},
+        {TABLE_LANE, "refers to lane"},
         {TABLE_QUEUE, "has no row"},
-        {TABLE_CLIENT, "no session"},
-        {TABLE_CLIENT_USE, "not in the list by last use"},
-        {TABLE_READY, "its lane says"},
+        {TABLE_CLIENT, "does not match any session"},
+        {TABLE_CLIENT_USE, "missing from the last-use index"},
+        {TABLE_READY, "inconsistent with the ready table"},
         {TABLE_JOB, "does not exist"},
-        {TABLE_DUE, "not in that list"},
-        {TABLE_PARKED, "not in that list"},
-        {TABLE_PARKED_AT, "not in the list by time"},
+        {TABLE_DUE, "missing from the index for that state"},
+        {TABLE_PARKED, "missing from the index for that state"},
+        {TABLE_PARKED_AT, "missing from the time index"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         /* The last row goes, and comes back by the abort. */

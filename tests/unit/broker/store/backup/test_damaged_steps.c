@@ -167,7 +167,7 @@ static void a_lost_step_parks_its_job_and_the_others_keep_their_numbers(void **s
 {
     struct fixture *fx = *state;
     delete_step(fx, ids.asleep, "a");
-    expect_verify_problem(fx, "its steps do not match their totals");
+    expect_verify_problem(fx, "the job's steps do not match the recorded totals");
     delete_step(fx, ids.parked, "c");
     salvage_store(fx);
     expect_reported_text("parked: job");
@@ -182,8 +182,8 @@ static void missing_totals_are_reported_and_park_the_job(void **state)
 {
     struct fixture *fx = *state;
     delete_step(fx, ids.running, "");
-    expect_verify_problem(fx, "its steps do not match their totals");
-    expect_reported_text("the totals of its job do not count it");
+    expect_verify_problem(fx, "the job's steps do not match the recorded totals");
+    expect_reported_text("the step is not counted in its job's totals");
     for (const char *const *name = (const char *[]){"", "a", "b", "c", NULL}; *name; name++)
         delete_step(fx, ids.asleep, *name);
     salvage_store(fx);
@@ -207,9 +207,9 @@ static void uncounted_steps_are_reported_and_park_the_job(void **state)
 {
     struct fixture *fx = *state;
     put_done_step(fx, ids.running, "d", 4);
-    expect_verify_problem(fx, "the totals of its job do not count it");
+    expect_verify_problem(fx, "the step is not counted in its job's totals");
     put_done_step(fx, ids.asleep, "b", 1);
-    expect_verify_problem(fx, "its steps do not match their totals");
+    expect_verify_problem(fx, "the job's steps do not match the recorded totals");
     salvage_store(fx);
     expect_state_and_step_names(fx, ids.running, JOB_PARKED, "a b c d ");
     expect_state_and_step_names(fx, ids.asleep, JOB_PARKED, "a (lost step 2) c ");
@@ -219,9 +219,9 @@ static void wrong_totals_are_derived_again(void **state)
 {
     struct fixture *fx = *state;
     put_step_totals(fx, ids.running, 3, "c");
-    expect_verify_problem(fx, "its steps do not match their totals");
+    expect_verify_problem(fx, "the job's steps do not match the recorded totals");
     put_step_totals(fx, ids.running, 2, "unknown");
-    expect_verify_problem(fx, "its steps do not match their totals");
+    expect_verify_problem(fx, "the job's steps do not match the recorded totals");
     put_step_totals(fx, ids.running, 3, "unknown");
     salvage_store(fx);
     expect_state_and_step_names(fx, ids.running, JOB_READY, "a b c ");
@@ -231,11 +231,11 @@ static void a_job_must_not_sleep_without_an_open_step(void **state)
 {
     struct fixture *fx = *state;
     put_done_step(fx, ids.asleep, "c", 3);
-    expect_verify_problem(fx, "it is asleep, but");
+    expect_verify_problem(fx, "the job is asleep, but");
     salvage_store(fx);
     expect_state_and_step_names(fx, ids.asleep, JOB_PARKED, "a b c ");
     toggle_stored_job_flag(fx, ids.running, JOB_ASLEEP);
-    expect_verify_problem(fx, "it is asleep, but");
+    expect_verify_problem(fx, "the job is asleep, but");
 }
 
 static void a_job_whose_row_is_older_than_its_steps_keeps_them(void **state)
@@ -243,14 +243,15 @@ static void a_job_whose_row_is_older_than_its_steps_keeps_them(void **state)
     struct fixture *fx = *state;
     struct key k;
     toggle_stored_job_flag(fx, ids.parked, JOB_STEPS);
-    expect_verify_problem(fx, "no such job has steps");
+    expect_verify_problem(fx,
+                          "the step totals belong to a job that does not exist or has no steps");
     struct record job = read_job(fx, ids.running);
     assert_int_equal(job_hold(fx->store, &job), 0);
     struct slice place = key_ready(&k, 1, PRIORITY_DEFAULT, ids.running);
     assert_int_equal(row_del(fx->store, TABLE_READY, place), 0);
     assert_int_equal(ready_put_inline(fx->store, &job.head, &job.spec, job.args), 0);
     assert_int_equal(row_del(fx->store, TABLE_JOB, key_u64(&k, ids.running)), 0);
-    expect_verify_problem(fx, "a job with steps that has no row by id");
+    expect_verify_problem(fx, "the job has steps, but has no row in the job table");
     salvage_store(fx);
     expect_state_and_step_names(fx, ids.parked, JOB_PARKED, "a b c ");
     expect_state_and_step_names(fx, ids.running, JOB_READY, "a b c ");
@@ -261,7 +262,8 @@ static void the_steps_of_a_lost_job_are_dropped(void **state)
     struct fixture *fx = *state;
     struct key k;
     assert_int_equal(row_del(fx->store, TABLE_JOB, key_u64(&k, ids.asleep)), 0);
-    expect_verify_problem(fx, "no such job has steps");
+    expect_verify_problem(fx,
+                          "the step totals belong to a job that does not exist or has no steps");
     salvage_store(fx);
     expect_reported_text("lost: job");
 }
@@ -277,7 +279,7 @@ static void parked_bytes_that_omit_steps_are_reported(void **state)
                               .value_bytes = sizeof value};
     assert_int_equal(step_put(fx->store, ids.parked, &step), 0);
     put_step_totals(fx, ids.parked, 2 + sizeof value, "c");
-    expect_verify_problem(fx, "its bytes do not cover the job's steps");
+    expect_verify_problem(fx, "the recorded size is smaller than the size of the job's steps");
     salvage_store(fx);
 }
 

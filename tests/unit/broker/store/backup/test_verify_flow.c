@@ -86,10 +86,10 @@ static void missing_or_unreadable_rows_are_reported(void **state)
         uint64_t rows;
         const char *missing;
     } tables[] = {
-        {TABLE_GROUP, 5, "miscounts"},
-        {TABLE_LINE, 5, "blocked in lines is 5, but there are 4"},
-        {TABLE_TURN, 2, "its turn is not there"},
-        {TABLE_STOPPING, 1, "miscounts"},
+        {TABLE_GROUP, 5, "incorrect job counts"},
+        {TABLE_LINE, 5, "blocked in lines: 5 recorded, 4 found"},
+        {TABLE_TURN, 2, "the group's index entry is missing"},
+        {TABLE_STOPPING, 1, "incorrect job counts"},
         {TABLE_LIMIT, 1, NULL},
         {TABLE_KEY, 1, NULL},
     };
@@ -164,19 +164,21 @@ static void inconsistent_groups_are_reported(void **state)
 {
     struct fixture *fx = *state;
     fill_store_with_groups(fx);
-    GROUP_WITH("o", g.state.active++, "miscounts");
-    GROUP_WITH("o", move_active_between_groups(fx, &g, "s"), "miscounts");
-    GROUP_WITH("o", g.state.blocked--, "miscounts");
-    GROUP_WITH("o", g.state.reserved++, "miscounts");
-    GROUP_WITH("o", g.state.owner = 0, "does not own its group");
-    GROUP_WITH("s", g.state.owner = ids.ordered, "its owner is not one of its ordered jobs");
-    GROUP_WITH("t", g.state.owner = ids.shared, "its owner is not one of its ordered jobs");
-    GROUP_WITH("o", g.line = get_group(fx, "t").line, "no such job is blocked in this line");
-    GROUP_WITH("t", g.index_key[KEY_BAND_INDEX_BYTES - 2]++, "not that of its first job");
-    GROUP_WITH("t", g.index_key_len = 0, "no group has this turn");
-    GROUP_WITH("a", g.index_key_len = 0, "no group has this turn");
-    GROUP_WITH("t", delete_turn_row(fx, &g, "t"), "its turn is not there");
-    GROUP_WITH("a", delete_turn_row(fx, &g, "a"), "its turn is not there");
+    GROUP_WITH("o", g.state.active++, "incorrect job counts");
+    GROUP_WITH("o", move_active_between_groups(fx, &g, "s"), "incorrect job counts");
+    GROUP_WITH("o", g.state.blocked--, "incorrect job counts");
+    GROUP_WITH("o", g.state.reserved++, "incorrect job counts");
+    GROUP_WITH("o", g.state.owner = 0, "is not the owner of its group");
+    GROUP_WITH("s", g.state.owner = ids.ordered,
+               "the group's owner is not one of its ordered jobs");
+    GROUP_WITH("t", g.state.owner = ids.shared, "the group's owner is not one of its ordered jobs");
+    GROUP_WITH("o", g.line = get_group(fx, "t").line,
+               "the entry does not match any blocked job in this group");
+    GROUP_WITH("t", g.index_key[KEY_BAND_INDEX_BYTES - 2]++, "does not match its first job");
+    GROUP_WITH("t", g.index_key_len = 0, "the index entry does not match any group");
+    GROUP_WITH("a", g.index_key_len = 0, "the index entry does not match any group");
+    GROUP_WITH("t", delete_turn_row(fx, &g, "t"), "the group's index entry is missing");
+    GROUP_WITH("a", delete_turn_row(fx, &g, "a"), "the group's index entry is missing");
 }
 
 #define JOB_WITH(id, change, words)                                                                \
@@ -197,24 +199,24 @@ static void inconsistent_jobs_are_reported(void **state)
     uint64_t blocked = ids.shared + 256;
     JOB_WITH(ids.shared, r.head.flags |= JOB_BLOCKED, "the record is damaged");
     JOB_WITH(ids.shared, r.spec.group_key = SLICE_EMPTY, "the record is damaged");
-    JOB_WITH(ids.shared, r.spec.group_key = slice_str("x"), "miscounts");
-    JOB_WITH(blocked, r.head.flags &= ~(uint32_t)JOB_BLOCKED, "blocked is 5, but there are 4");
-    JOB_WITH(blocked, r.head.priority++, "no such job is blocked in this line");
+    JOB_WITH(ids.shared, r.spec.group_key = slice_str("x"), "incorrect job counts");
+    JOB_WITH(blocked, r.head.flags &= ~(uint32_t)JOB_BLOCKED, "blocked: 5 recorded, 4 found");
+    JOB_WITH(blocked, r.head.priority++, "the entry does not match any blocked job in this group");
     JOB_WITH(ids.unique, r.spec.unique_key = slice_str("x"), "does not have this unique key");
-    JOB_WITH(ids.shared, r.head.state = JOB_PARKED, "waits elsewhere");
-    JOB_WITH(ids.shared, r.head.lane++, "waits elsewhere");
-    JOB_WITH(ids.shared, r.head.priority++, "waits elsewhere");
-    JOB_WITH(ids.shared, r.head.seq++, "waits elsewhere");
+    JOB_WITH(ids.shared, r.head.state = JOB_PARKED, "different state or queue position");
+    JOB_WITH(ids.shared, r.head.lane++, "different state or queue position");
+    JOB_WITH(ids.shared, r.head.priority++, "different state or queue position");
+    JOB_WITH(ids.shared, r.head.seq++, "different state or queue position");
     assert_int_equal(engine_begin(fx->engine), 0);
     struct record r;
     assert_int_equal(job_get(fx->store, blocked, &r), 0);
     assert_int_equal(row_put_empty(fx->store, TABLE_DUE, key_pair(&k, r.head.due_ms, blocked)), 0);
-    expect_problem_and_abort(fx, "no job is due then");
+    expect_problem_and_abort(fx, "the index entry does not match any scheduled job");
     begin_and_find_nth_key(fx, TABLE_STOPPING, 0, &k);
     assert_int_equal(job_get(fx->store, blocked, &r), 0);
     r.head.id = key_u64_at(key_slice(&k), 0);
     assert_int_equal(job_put(fx->store, &r.head, &r.spec, r.args), 0);
-    expect_problem_and_abort(fx, "its job has not ended");
+    expect_problem_and_abort(fx, "the run is marked as stopping, but its job has not ended");
 }
 
 static struct op *submit_to_batch(struct fixture *fx, const char *batch, const char *after,
@@ -251,7 +253,7 @@ static void each_missing_row_of_a_batch_is_reported(void **state)
             begin_and_find_nth_key(fx, tables[t], n, &k);
             assert_int_equal(row_del(fx->store, tables[t], key_slice(&k)), 0);
             expect_problem_and_abort(fx,
-                                     tables[t] == TABLE_UNFINISHED ? "does not agree" : "batch");
+                                     tables[t] == TABLE_UNFINISHED ? "is inconsistent" : "batch");
         }
     }
 }
@@ -316,8 +318,8 @@ static void rows_under_wrong_keys_are_reported(void **state)
             expect_problem_in_table(fx, tables[t]);
         } while (++byte < k.len);
     }
-    JOB_WITH(id, r.head.state = JOB_SCHEDULED, "no such job is parked");
-    JOB_WITH(id, r.head.lane++, "no such job is parked");
+    JOB_WITH(id, r.head.state = JOB_SCHEDULED, "the record does not match any parked job");
+    JOB_WITH(id, r.head.lane++, "the record does not match any parked job");
 }
 
 int main(void)

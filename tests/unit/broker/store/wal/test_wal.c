@@ -197,7 +197,7 @@ static void a_damaged_record_is_not_taken_for_the_end_of_the_log(void **state)
     assert_int_equal(unlink(wal), 0);
     expect_open_fails(fx, "is missing");
     fx_write_file(wal, log, size - 1);
-    expect_open_fails(fx, "is cut short");
+    expect_open_fails(fx, "is truncated");
     for (size_t block = 0; block < 3; block++) {
         for (size_t at = 0; at < WAL_HEAD_BYTES + block; at += 4) { /* each field */
             log[block * WAL_BLOCK_BYTES + at] ^= 2;
@@ -221,7 +221,7 @@ static void a_log_without_its_store_is_refused(void **state)
     assert_int_equal(unlink(data), 0);
     assert_int_equal(engine_lmdb_file(&fresh, data, FILE_WRITE, fx->why, sizeof fx->why), 0);
     engine_destroy(fresh);
-    expect_open_fails(fx, "has no store");
+    expect_open_fails(fx, "does not contain a store");
 }
 
 /* ---- the last record ---- */
