@@ -9,7 +9,7 @@ static void restore_worker_session(struct core *core, const struct boot_worker *
     }
     struct session *s = session_new(core, w->session);
     if (!s) {
-        core_fail(core, "out of memory for the sessions");
+        core_fail(core, "out of memory while restoring sessions");
         return;
     }
     s->name = core_own(core, w->name);
@@ -54,7 +54,7 @@ static void load_lanes_and_marks(struct core *core, const struct boot *boot)
         struct queue *q = queue_get(core, boot->lanes[i].queue);
         struct lane *lane = q ? lane_new(core, q, boot->lanes[i].kind, boot->lanes[i].lane) : NULL;
         if (!lane) {
-            core_fail(core, "out of memory for the lanes");
+            core_fail(core, "out of memory while restoring lanes");
             return;
         }
         lane->stored = boot->lanes[i].priorities;

@@ -285,7 +285,7 @@ bool channel_read_exit_status(struct app_process *p)
     if (p->has_status)
         snprintf(p->why, sizeof p->why, "ended (%s)", exit_status_describe(p->end.status, words));
     else if (n == (ssize_t)sizeof p->end)
-        snprintf(p->why, sizeof p->why, "could not be created (%s)", strerror(p->end.error));
+        snprintf(p->why, sizeof p->why, "failed to spawn (%s)", strerror(p->end.error));
     else
         snprintf(p->why, sizeof p->why, "ended because the process supervising it was killed");
     return true;

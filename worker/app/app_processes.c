@@ -176,7 +176,7 @@ static const char *describe_fallback(const struct app *a)
         return "the old code keeps running until the next reload";
     if (a->hello.rerun_alone && c.serving >= a->options.processes)
         return "the interrupted jobs will run one at a time in a main process instead";
-    return "retrying; its jobs stay queued";
+    return "retrying (jobs remain queued)";
 }
 
 /* Ends the worker, so that a broken release fails its deploy. */

@@ -282,7 +282,7 @@ static char *describe_jobs_sharing_process(const struct app_run *r)
     struct buf text;
 
     buf_init(&text, OTHERS_BYTES);
-    (void)buf_printf(&text, "; another job may have blocked its process, which also ran");
+    (void)buf_printf(&text, "; it may have been blocked by another job in the same process:");
     for (struct list *it = p->runs.next; it != &p->runs && named < OTHERS_NAMED; it = it->next) {
         const struct job *other = run_at(it)->job;
         if (other == r->job)

@@ -28,7 +28,7 @@ void idle_tick(struct core *core)
     struct idle_lane *lanes = batch_alloc(core_batch(core), LANES_AT_ONCE * sizeof *lanes);
     uint32_t count = 0;
     if (!lanes) {
-        core_fail(core, "out of memory for a look at the lanes");
+        core_fail(core, "out of memory while checking for idle lanes");
         return;
     }
     for (uint32_t seen = 0; seen < core->lane_cap && count < LANES_AT_ONCE; seen++) {

@@ -189,7 +189,7 @@ static int save_step(struct step_edit *x)
     if (x->step->number == 0 && totals->count == STEPS_MAX)
         return refuse_step_request(
             x, MUSTER_ETOOBIG,
-            "a job can have at most 1,000 steps; give the rest of the work to other jobs");
+            "a job can have at most 1,000 steps; split the work across several jobs");
     bool has_new_value = x->step->value.len > 0 && !x->copies_signal;
     if (has_new_value && totals->value_bytes + x->step->value.len > x->request->max_bytes)
         return refuse_step_request(
@@ -245,8 +245,8 @@ static const char *choose_signal(const struct step_list *list, struct slice name
         if (signal && signal->signal_hash && (!*ret || signal->number < (*ret)->number))
             *ret = signal;
     }
-    return all_taken ? "an earlier wait has consumed its signal, and a job gets each signal only "
-                       "once; add a number to the signal's name"
+    return all_taken ? "the signal was already consumed by an earlier wait, and a job gets each "
+                       "signal only once; use a unique signal name for each wait"
                      : NULL;
 }
 

@@ -228,7 +228,7 @@ static void report_lost_commits(struct rebuild *r)
 void losses_report(struct rebuild *r)
 {
     static const char *const contents[TABLE_COUNT] = {
-        [TABLE_QUEUE] = "queue totals, and which queues were paused",
+        [TABLE_QUEUE] = "queue totals and pause state",
         [TABLE_MARK] = "which jobs were running, so a job may start while its earlier run is still "
                        "in progress",
         [TABLE_WORKER] = "which workers were drained",

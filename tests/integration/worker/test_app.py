@@ -162,7 +162,7 @@ class Jobs(App):
             told, message = self.wait_parked_error(self.submit_with_args(limit, "--max-attempts=1",
                                                                          gate="gate"))
             self.assertEqual(told, code)
-            self.assertIn(f"which also ran {job} (a)", message)
+            self.assertIn(f"in the same process: {job} (a)", message)
         self.json("cancel", job)
         self.wait_handled("stop", job, "cancel")
         self.wait_state(job, "cancelled")
