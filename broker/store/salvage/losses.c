@@ -24,7 +24,8 @@ static bool may_have_unidentified_losses(const struct queue_balance *b)
 static bool is_job_accounted_for(struct rebuild *r, uint64_t id)
 {
     struct record job;
-    return idmap_get(&r->finished, id) || idmap_get(&r->lost, id) || job_get(r->to, id, &job) == 0;
+    return idmap_get(&r->finished, id) || idmap_get(&r->lost, id) ||
+           rebuild_row_found(r, job_get(r->to, id, &job));
 }
 
 static int record_loss_and_drop_checkpoint(struct rebuild *r, uint64_t id)

@@ -31,6 +31,13 @@ uint64_t rebuild_advance_id_counter(struct rebuild *r)
 
 /* ---- rows ---- */
 
+bool rebuild_row_found(struct rebuild *r, int error)
+{
+    if (error && error != MUSTER_ENOTFOUND && error != MUSTER_EDAMAGED)
+        r->read_error = error;
+    return !error;
+}
+
 static int commit_and_begin(struct rebuild *r)
 {
     struct store *s = r->to;
@@ -195,7 +202,7 @@ static int copy_schedule(struct rebuild *r, enum table table, struct slice key, 
     if (key.len != 4 || !frame_open(table, key, value, &d) || !schedule_decode(&d, &schedule))
         return rebuild_copy_row_if_valid(r, table, key, value);
     bool is_stray = remains_is_stray_setting(r->remains, value);
-    bool has_state = schedule_state_get(r->from, key_u32_at(key, 0), &state) == 0;
+    bool has_state = rebuild_row_found(r, schedule_state_get(r->from, key_u32_at(key, 0), &state));
     if (!has_state)
         state = (struct schedule_state){.paused = true, .through_ms = r->to->now_ms};
     state.paused |= is_stray;
@@ -230,7 +237,8 @@ static int copy_ledger_row(struct rebuild *r, enum table table, struct slice key
                            struct slice value)
 {
     struct schedule_state state;
-    if (key.len != KEY_LEDGER_BYTES || schedule_state_get(r->to, key_u32_at(key, 0), &state) != 0)
+    if (key.len != KEY_LEDGER_BYTES ||
+        !rebuild_row_found(r, schedule_state_get(r->to, key_u32_at(key, 0), &state)))
         return 0;
     if (state.last.judged_ms && state.last.nominal_ms == key_u64_at(key, 4))
         return ledger_put(r->to, key_u32_at(key, 0), &state.last);
@@ -313,8 +321,10 @@ static int fill_store(struct rebuild *r)
         return MUSTER_ENEWER; /* the checksums are right, but this version writes no such rows */
     if (!r->id_high)
         r->id_high = r->settings->shard;
-    for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)
+    for (size_t i = 0; i < sizeof steps / sizeof *steps && !error && !r->read_error; i++)
         error = steps[i](r);
+    if (!error)
+        error = r->read_error;
     if (!error)
         error = write_meta_rows(r, &old);
     if (!error)
@@ -347,7 +357,7 @@ int rebuild_store(struct remains *remains, struct store *to, const struct salvag
         error = fill_store(&r);
         engine_abort(to->engine);
     }
-    bool of_engine = error == MUSTER_ENOSPACE || error == MUSTER_EIO;
+    bool of_engine = !r.read_error && (error == MUSTER_ENOSPACE || error == MUSTER_EIO);
     if (error)
         snprintf(why, why_size, "%s",
                  to->why[0]  ? to->why

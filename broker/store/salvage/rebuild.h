@@ -34,6 +34,7 @@ struct rebuild {
     uint64_t id_high;          /* the highest ID that was found or handed out here */
     uint64_t pending;          /* bytes in the transaction */
     uint64_t history_last;     /* rows of finished jobs are numbered again, without gaps */
+    int read_error;            /* see rebuild_row_found() */
     bool dropped[TABLE_COUNT]; /* a row was left out although its checksum was right */
     struct idmap finished;     /* the IDs in the history */
     struct idmap lost;         /* the IDs that were reported as lost, or maybe lost */
@@ -62,6 +63,9 @@ int rebuild_for_each_row(struct rebuild *r, enum table table, row_visitor *visit
 /* Copies the row, unless --verify would object to it. */
 int rebuild_copy_row_if_valid(struct rebuild *r, enum table table, struct slice key,
                               struct slice value) MUSTER_MUSTCHECK;
+/* Takes the result of reading a row, and returns whether the row exists and is intact. A read that
+ * failed says nothing about the row, so its error is kept in r->read_error and ends the rebuild. */
+bool rebuild_row_found(struct rebuild *r, int error);
 uint64_t rebuild_advance_id_counter(struct rebuild *r);
 void rebuild_report_note(struct rebuild *r, enum note note, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -85,7 +85,8 @@ static int copy_results(struct rebuild *r, uint64_t old_number, struct job_batch
     job_batch->results = 0;
     key_u64(&from, old_number);
     while (stored && !error &&
-           row_first(r->from, TABLE_RESULT, key_slice(&from), sizeof old_number, &k, &d) == 0) {
+           rebuild_row_found(
+               r, row_first(r->from, TABLE_RESULT, key_slice(&from), sizeof old_number, &k, &d))) {
         struct slice content = dec_rest(&(struct dec){d.at, d.end, false});
         key_after(&from, key_slice(&k));
         if (!result_decode(&d, key_slice(&k), &result))

@@ -23,7 +23,7 @@ int rebuild_decode_live_job(struct rebuild *r, enum table table, struct slice ke
     }
     if (is_ref || idmap_get(&r->finished, job->head.id))
         return MUSTER_ENOTFOUND;
-    if (table == TABLE_READY && job_get(r->from, job->head.id, &later) == 0)
+    if (table == TABLE_READY && rebuild_row_found(r, job_get(r->from, job->head.id, &later)))
         return MUSTER_ENOTFOUND;
     ret->origin = remains_job_origin(r->remains, table, job->head.id);
     ret->has_row = table == TABLE_JOB || job->spec.group_key.len || job->head.flags & JOB_SCHEDULE;
@@ -36,7 +36,7 @@ static bool can_own_group(struct rebuild *r, uint64_t id, struct slice group)
 {
     struct key k;
     struct record job;
-    if (job_get(r->from, id, &job) != 0 || idmap_get(&r->finished, id))
+    if (!rebuild_row_found(r, job_get(r->from, id, &job)) || idmap_get(&r->finished, id))
         return false;
     const struct lane *lane = idmap_get(&r->lanes, job.head.lane);
     return lane && job.spec.ordered && !(job.head.flags & JOB_AWAITS) &&
@@ -190,7 +190,8 @@ static int add_to_state_index(struct rebuild *r, struct lane *lane, const struct
     struct store *s = r->to;
     struct parked_record now = {.at_ms = s->now_ms, .bytes = s->scratch.len + step_bytes};
     struct parked_record then;
-    bool known = was_parked && row_get(r->from, TABLE_PARKED, key_u64(&k, head->id), &d) == 0 &&
+    bool known = was_parked &&
+                 rebuild_row_found(r, row_get(r->from, TABLE_PARKED, key_u64(&k, head->id), &d)) &&
                  parked_decode(&d, &then);
     s->now_ms = known ? then.at_ms : now.at_ms;
     int error =
@@ -230,7 +231,8 @@ static int recreate_lost_attempt(struct rebuild *r, const struct job_head *head)
     struct key k;
     struct dec d;
     if (!job_is_failing(head) || head->attempts == 0 ||
-        row_get(r->from, TABLE_ATTEMPT, key_pair(&k, head->id, head->attempts), &d) == 0)
+        rebuild_row_found(
+            r, row_get(r->from, TABLE_ATTEMPT, key_pair(&k, head->id, head->attempts), &d)))
         return 0;
     return write_failed_attempt(r, head, "the record of this attempt was lost");
 }
@@ -273,8 +275,8 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
 static int copy_attempt(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     struct record job;
-    bool wanted = key.len == 16 && job_get(r->to, key_u64_at(key, 0), &job) == 0 &&
-                  job_get(r->from, job.head.id, &job) == 0 &&
+    bool wanted = key.len == 16 && rebuild_row_found(r, job_get(r->to, key_u64_at(key, 0), &job)) &&
+                  rebuild_row_found(r, job_get(r->from, job.head.id, &job)) &&
                   key_u64_at(key, 8) <= job.head.attempts;
     return wanted ? rebuild_copy_row_if_valid(r, table, key, value) : 0;
 }

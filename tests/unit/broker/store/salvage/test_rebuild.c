@@ -387,14 +387,6 @@ static void a_store_of_a_newer_version_is_refused(void **state)
 
 /* ---- failing calls ---- */
 
-/* A known fault: copy_results(), copy_attempt(), copy_ledger_row() and is_job_accounted_for()
- * mistake a failed read for a missing row. Remove this exception when they pass the error on. */
-static bool loses_rows_when_a_read_fails(enum table table)
-{
-    return table == TABLE_RESULT || table == TABLE_ATTEMPT || table == TABLE_LEDGER ||
-           table == TABLE_KEY || table == TABLE_CHECKPOINT;
-}
-
 static void fail_each_call(struct fixture *fx)
 {
     uint64_t rows[TABLE_COUNT];
@@ -406,12 +398,12 @@ static void fail_each_call(struct fixture *fx)
         if (error && (!s.failed || (error != MUSTER_ENOMEM && error != MUSTER_EIO)))
             fail_msg("call %u: %s: %s", s.failing, err_code(error), saved.why);
         for (enum table table = 0; table < TABLE_COUNT && !error; table++)
-            if (fx_rows(&saved, table) != rows[table] && !loses_rows_when_a_read_fails(table))
+            if (fx_rows(&saved, table) != rows[table])
                 fail_msg("call %u: table %s lacks rows", s.failing, table_name(table));
     }
 }
 
-static void a_failing_call_ends_the_salvage_or_costs_no_job(void **state)
+static void a_failing_call_ends_the_salvage_or_costs_no_row(void **state)
 {
     struct fixture *fx = *state;
     struct key k;
@@ -442,7 +434,7 @@ int main(void)
         DAMAGE(a_schedule_without_its_state_is_paused),
         DAMAGE(an_unreadable_schedule_takes_the_hashes_of_files_with_it),
         DAMAGE(a_store_of_a_newer_version_is_refused),
-        DAMAGE(a_failing_call_ends_the_salvage_or_costs_no_job),
+        DAMAGE(a_failing_call_ends_the_salvage_or_costs_no_row),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
