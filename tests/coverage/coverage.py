@@ -91,7 +91,10 @@ def run_tests(tests: str, jobs: int) -> bool:
 
 def write_gcovr_reports(summary: pathlib.Path) -> bool:
     PAGE.parent.mkdir(exist_ok=True)
-    return try_command("gcovr", "--root", TOP, *(f"--filter={part}/" for part in PARTS),
+    # If a broker is killed while one of its threads runs, gcov can derive a negative count for a
+    # branch of that thread. gcovr leaves such a branch out only with this option.
+    return try_command("gcovr", "--gcov-ignore-parse-errors", "--root", TOP,
+                       *(f"--filter={part}/" for part in PARTS),
                        "--html-details", PAGE, "--json-summary", summary, BUILD)
 
 
