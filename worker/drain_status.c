@@ -16,8 +16,8 @@
 
 static uint64_t logged_ms; /* when the last line was logged; 0: there was nothing to wait for */
 
-/* Appends a text such as "2 running jobs to finish (mail.send, resize) and for a broker to take 1
- * result". */
+/* Appends a text such as "2 running jobs to finish (mail.send, resize) and for a broker to
+ * acknowledge 1 result". */
 static void describe_pending_work(struct buf *text, const struct worker_wait *wait)
 {
     if (wait->jobs)

@@ -167,7 +167,7 @@ static int explain_connect_failure(struct db *db)
         format_redacted_error(
             db, "", worst, is_password_misparsed(db->address),
             memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
-                ? "; put the password in ~/.pgpass or in the file named by PGPASSFILE or passfile="
+                ? "; put the password in ~/.pgpass, or set PGPASSFILE or passfile="
                 : "");
     return refusal == REFUSAL_PERMANENT ? MUSTER_EDENIED : MUSTER_ECLOSED;
 }

@@ -258,7 +258,7 @@ class Refused(Shared):
         self.postgres.sql("SELECT pg_reload_conf()")
         done = self.musterd(store=good.replace("muster@", "stranger@"))
         self.assertEqual(done[0], 2, done)
-        self.assertIn("put the password in ~/.pgpass or in the file named by PGPASSFILE", done[2])
+        self.assertIn("put the password in ~/.pgpass, or set PGPASSFILE", done[2])
         self.postgres.sql("INSERT INTO muster.version VALUES (999)", self.database)
         for flags in ([], ["--migrate"]):
             done = self.musterd(*flags)
