@@ -32,6 +32,9 @@ jobs:
       - name: Check the tag
         if: github.event_name == 'push'
         run: sh client/package/publish.sh . check_tag
+      - name: Check that the Debian packages will name their maintainer
+        if: github.event_name == 'push' && vars.DEBEMAIL == ''
+        run: echo "set the repository variable DEBEMAIL; see CONTRIBUTING.md" && false
       - name: Build the packages
         run: |
           ./run release
@@ -79,9 +82,22 @@ jobs:
             packages/passed-*
             packages/image-*
 
+  check:
+    needs: gate
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
+        with:
+          path: packages
+          merge-multiple: true
+      - name: Check that the packages could be published
+        run: MUSTER_IMAGE=unused sh client/package/publish.sh packages check_packages
+
   publish:
     if: github.event_name == 'push'
-    needs: [test, gate]
+    needs: [test, check]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release

@@ -1,7 +1,7 @@
 #!/bin/sh
 # The last check before a release. Run as root on Debian 12 or Alpine with Node.js, it installs what
-# gate.py needs, and runs it. On success it leaves a copy of the packages' checksums, which
-# client/package/publish.sh requires.
+# gate.py needs, and runs it. On x86-64, it then installs the Debian packages, so use a container.
+# On success it leaves a copy of the packages' checksums, which client/package/publish.sh requires.
 # usage: gate.sh PACKAGES
 set -eu
 here=$(dirname "$0")
@@ -17,4 +17,11 @@ else
 fi
 rm -f "$1/passed-$target"
 PYTHONPATH=$here/.. /usr/bin/python3 -B "$here/gate.py" "$1"
+# These come last, since the tests above must not find an installed muster.
+if [ "$target" = x86_64 ]; then
+    apt-get -qq install --no-install-recommends "$(cd "$1" && pwd)"/*.deb
+    for program in musterd muster-worker muster muster-web muster-alerts; do
+        "/usr/bin/$program" --version
+    done
+fi
 cp "$1/SHA256SUMS" "$1/passed-$target"
