@@ -48,7 +48,7 @@ static int reconnect_and_read_last_commit(struct commit_log *l, uint64_t *ret)
     if (error == MUSTER_ENOTFOUND || (!error && epoch < l->epoch))
         return MUSTER_EGONE;
     if (!error && epoch > l->epoch) {
-        snprintf(l->db.error, sizeof l->db.error, "another broker is serving shard %u", l->shard);
+        snprintf(l->db.error, sizeof l->db.error, "another broker serves shard %u", l->shard);
         return MUSTER_EINUSE;
     }
     return error

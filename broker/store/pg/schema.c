@@ -204,8 +204,8 @@ static int apply_migrations(struct db *db, struct buf *ret_text)
         return error;
     if (from == VERSION)
         return buf_printf(ret_text, "the database is ready (version %zu)", VERSION);
-    return buf_printf(ret_text, "the database was migrated to version %zu (from version %llu)",
-                      VERSION, (unsigned long long)from);
+    return buf_printf(ret_text, "the database was prepared (version %zu, previously %llu)", VERSION,
+                      (unsigned long long)from);
 }
 
 /* ---- readers ---- */

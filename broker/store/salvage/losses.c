@@ -230,8 +230,7 @@ void losses_report(struct rebuild *r)
 {
     static const char *const contents[TABLE_COUNT] = {
         [TABLE_QUEUE] = "queue totals and pause state",
-        [TABLE_MARK] = "which jobs were running, so a job may start while its earlier run is still "
-                       "in progress",
+        [TABLE_MARK] = "which jobs were running, so two runs of the same job may overlap",
         [TABLE_WORKER] = "which workers were drained",
         [TABLE_CLIENT] = "client sessions, so a submit that was in progress may be stored twice",
         [TABLE_SUBMITTED] =

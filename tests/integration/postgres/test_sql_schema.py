@@ -151,7 +151,7 @@ class Migrate(Empty):
             self.drop_muster_schemas()
             versions = int(self.migrate(programs).split("version ")[1].split(",")[0])
             lose_rows()
-            self.assertRegex(self.migrate(), rf"before {versions}|ready \(version {versions}")
+            self.assertRegex(self.migrate(), rf"previously {versions}|ready \(version {versions}")
             self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)
             self.sql(SUBMIT)
 

@@ -366,7 +366,7 @@ class Files(Case):
             with self.subTest(name):
                 message = self.failure(name)
                 self.assertIn(name, message)
-                command = re.split("(?:convert it:|remove it with|run) ", message)[-1]
+                command = re.split("(?:convert it with|remove it with|run) ", message)[-1]
                 subprocess.run(command, shell=True, check=True, cwd=self.cluster.folder)
                 self.assertEqual(self.json("submit", name, "--wait")["result"], "hello")
 
@@ -380,7 +380,7 @@ class Files(Case):
             "no-line-exec": "exec ./invoice.py", "no-line-bash": "bash -c ./invoice.py"})
         for kind in ("no-path", "no-path-exec"):
             self.assertRegex(self.failure(kind),
-                             r"invoice.py: (command )?not found; write \./invoice\.py$")
+                             r"invoice.py: (command )?not found; use \./invoice\.py instead$")
         for kind in ("no-line", "no-line-exec", "no-line-bash"):
             self.assertIn("; ./invoice.py has no #! line", self.failure(kind))
         self.assertIn("./wide.sh is UTF-16; save it as UTF-8", self.failure("wide"))

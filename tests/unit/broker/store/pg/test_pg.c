@@ -230,7 +230,7 @@ static void a_replaced_broker_writes_nothing(void **state)
         "SELECT muster.take_over(i) FROM generate_series(1, 100000) i WHERE i = ", fx->pg.shard);
     (void)fx_submit(fx, 1, 5, "late ");
     assert_int_equal(fx_try_commit(fx), MUSTER_EIO);
-    assert_non_null(strstr(fx->why, "another broker is serving shard"));
+    assert_non_null(strstr(fx->why, "another broker serves shard"));
     assert_int_equal(
         query_number_for_shard("SELECT max(number) FROM muster.log WHERE shard = ", fx->pg.shard),
         last);
