@@ -119,8 +119,8 @@ static int check_socket(const char *key, const char *endpoint, bool allowed, cha
     if (error || local || allowed)
         return error;
     snprintf(why, why_size,
-             "%s: %s can be reached from other machines, and without keys anyone could use it. Set "
-             "`key` and `keys`, bind 127.0.0.1 or ipc://, or set `insecure: true`%s on "
+             "%s: %s may be reachable from other machines, and without keys anyone could use it. "
+             "Set `key` and `keys`, bind 127.0.0.1 or ipc://, or set `insecure: true`%s on "
              "a trusted network",
              key, endpoint, flag_or_key(" (--insecure)", ""));
     return MUSTER_EINVAL;

@@ -34,14 +34,17 @@ static int explain_absence(const char *directory, char *why, size_t why_size)
     if (file_find(directory, DATA_MOVED, why, why_size) == 0 &&
         lmdb_file_refuse_copies(directory, why, why_size))
         return MUSTER_ENOTFOUND;
-    bool there = file_find(directory, "", why, why_size) != MUSTER_ENOTFOUND;
-    bool unready = file_find(directory, BACKUP_UNREADY, why, why_size) == 0 ||
-                   file_find(directory, BACKUP_FILE, why, why_size) == 0;
-    snprintf(why, why_size, "%.150s %s", directory,
-             unready ? "contains an unfinished backup, which cannot be used"
-             : there ? "is not a data directory (it has no " DATA_FILE
-                       ") or a backup (it has no " MANIFEST_FILE ")"
-                     : "does not exist");
+    const char *what = "does not exist";
+    if (file_find(directory, BACKUP_UNREADY, why, why_size) == 0)
+        what = "contains an unfinished backup, which cannot be used";
+    else if (file_find(directory, BACKUP_FILE, why, why_size) == 0)
+        what = "has no " MANIFEST_FILE ", so it is an unfinished backup or an incomplete copy";
+    else if (file_find(directory, "", why, why_size) != MUSTER_ENOTFOUND)
+        what = "is not a data directory (it has no " DATA_FILE
+               ") or a backup (it has no " MANIFEST_FILE ")";
+    else if (access(directory, F_OK) == 0)
+        what = "is a file; specify the directory that contains it";
+    snprintf(why, why_size, "%.150s %s", directory, what);
     return MUSTER_ENOTFOUND;
 }
 

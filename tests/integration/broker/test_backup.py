@@ -108,6 +108,7 @@ class Backup(Case):
                 (["--verify", "--restore", backup, "--data", nothing], 2, "use only one of"),
                 (["--restore"], 2, "needs a value"),
                 (["--restore", nothing, "--data", self.folder / "new"], 2, "does not exist"),
+                (["--restore", backup / "backup.mdb", "--data", nothing], 2, "is a file; specify"),
                 (["--restore", backup, "--data", data], 2, "is not empty"),
                 (["--data", backup, *(f"--{key}={value}" for key, value in ANYWHERE.items())],
                  3, "--restore")):
@@ -285,7 +286,7 @@ class Backup(Case):
         manifest.write_text(text.replace("backup 1", "backup 2"))
         self.assertIn("newer", self.restore(backup, new, status=3))
         manifest.unlink()
-        self.assertIn("unfinished backup", self.restore(backup, new, status=2))
+        self.assertIn("has no MANIFEST", self.restore(backup, new, status=2))
         self.assertFalse(new.exists())
         manifest.write_text(text)
         self.restore(backup, new)

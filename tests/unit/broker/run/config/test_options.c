@@ -86,7 +86,7 @@ static void a_switch_needs_no_value(void **state)
     assert_string_equal(config.data, "/home/ann/.local/state/muster");
     config_fini(&config);
     assert_int_equal(read_args("--insecure=false", "--frontend", "tcp://*:*", NULL), OPTIONS_WRONG);
-    assert_non_null(strstr(said, "can be reached from other machines"));
+    assert_non_null(strstr(said, "may be reachable from other machines"));
 }
 
 static void a_file_can_be_checked(void **state)
