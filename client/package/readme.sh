@@ -10,4 +10,7 @@ if [ -n "${MUSTER_REPOSITORY:-}" ]; then
 else
     target="\1 (\`\2\` in muster's repository)"
 fi
-sed -E "s|$link|$target|g" "$here/readme/$1.md"
+# In the registries, anybody could have taken the name of a package that is not published.
+warning='This is a local build. Install it as its guide explains, not with the following command.'
+[ -z "${MUSTER_PUBLIC:-}" ] || warning=
+sed -E "s|$link|$target|g; s/^## Install$/&${warning:+\\n\\n$warning}/" "$here/readme/$1.md"

@@ -39,7 +39,7 @@ class Readmes(unittest.TestCase):
         """Checks the install command and the links, and saves the files. Returns the commands that
         start muster and submit the job."""
         self.assertIn(f"({REPOSITORY}/blob/v{VERSION}/docs/README.md)", readme)
-        self.assertNotRegex(readme, r"\]\((?!https://)")
+        self.assertNotRegex(readme, r"\]\((?!https://)|local build")
         first, *files, start, submit = (code for _, code in FENCED.findall(readme))
         self.assertEqual(first.strip(), install)
         for code in files:
@@ -52,6 +52,14 @@ class Readmes(unittest.TestCase):
         url = self.reader.programs[-1].wait_ready("ready url=(.*)")[1]
         self.assertEqual(self.reader.run_in_shell(f"{env} MUSTER_URL={url} {submit}"),
                          "Hello, Ada\n")
+
+    def test_a_local_build_warns_of_the_registry_and_has_no_dead_links(self):
+        for language in "typescript", "ruby", "python":
+            readme = sdk.run_for_stdout("env", "MUSTER_PUBLIC=", "MUSTER_REPOSITORY=", "sh",
+                                        sdk.PACKAGE / "readme.sh", language)
+            self.assertIn("## Install\n\nThis is a local build.", readme)
+            self.assertIn("(`docs/README.md` in muster's repository)", readme)
+            self.assertNotIn("](", readme)
 
     def test_npm(self):
         sdk.skip_without_node_tools()
