@@ -50,7 +50,7 @@ class Shared(Case):
                           " TEMPLATE template0")
         self.cluster.settings["store"] = self.postgres.address_of(self.database)
         status, out, err = self.musterd("--migrate")
-        self.assertIn("was migrated", out, f"status {status}: {err}")
+        self.assertIn("was prepared", out, f"status {status}: {err}")
 
     def musterd(self, *flags, store=None):
         """Runs musterd to its end, and returns (status, stdout, stderr)."""
