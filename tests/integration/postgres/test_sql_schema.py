@@ -164,7 +164,7 @@ class Migrate(Empty):
         self.assert_sql_submit_works()  # The restored structure works even without --migrate.
 
     def test_jobs_rows_and_grants_of_the_second_release(self):
-        self.check_jobs_rows_and_grants(SECOND, "before 3")
+        self.check_jobs_rows_and_grants(SECOND, "previously 3")
         self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE proname ~ '^submit.*4'"),
                          "submit_4")
         self.assertFalse(self.role_may_execute(
@@ -228,7 +228,7 @@ class Migrate(Empty):
         self.assertEqual(old.stop(), 0)
         self.assert_migrate_refused("standby shard 7")
         standby.kill()
-        self.assertIn("before 3", self.migrate())
+        self.assertIn("previously 3", self.migrate())
         self.assert_sql_submit_works()
         self.assertIn("is ready", self.migrate())
 
