@@ -321,10 +321,11 @@ static int fill_store(struct rebuild *r)
         return MUSTER_ENEWER; /* the checksums are right, but this version writes no such rows */
     if (!r->id_high)
         r->id_high = r->settings->shard;
-    for (size_t i = 0; i < sizeof steps / sizeof *steps && !error && !r->read_error; i++)
+    for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++) {
         error = steps[i](r);
-    if (!error)
-        error = r->read_error;
+        if (!error)
+            error = r->read_error;
+    }
     if (!error)
         error = write_meta_rows(r, &old);
     if (!error)
