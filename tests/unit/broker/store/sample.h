@@ -27,7 +27,7 @@ int sample_up(void **state);
 
 /* The others need an open transaction. */
 
-/* Finds the key of the table's row number `n`, from 0. Returns false if there is no such row. */
+/* Finds the key of the table's nth row, counting from 0. Returns false if there is no such row. */
 bool sample_find_key(struct fixture *fx, enum table table, uint64_t n, struct key *ret);
 /* Writes a row with a valid checksum. */
 void sample_put_row(struct fixture *fx, enum table table, struct slice key, struct slice content);
