@@ -42,6 +42,12 @@ CHANGES = re.compile(r"""
     \b(web-|host)\d\b |  # hosts
     \.\.\. | \d+(\.\d+)?(us|ms|s|m)?\b | \s+""", re.X)
 
+# {language: (its `muster` command, the variable that finds the library, the library's folder)}
+SOURCE_LIBRARIES = {
+    "Ruby": ('ruby "$SOURCE/client/sdk/ruby/exe/muster"', "RUBYLIB", "client/sdk/ruby/lib"),
+    "Python": ("python3 -c 'from muster.cli import main; main()'", "PYTHONPATH",
+               "client/sdk/python")}
+
 # What the packages install: {service: (command, folder for its data)}.
 UNITS = {path.stem: (re.search("^ExecStart=/usr/bin/(.*)", path.read_text(), re.M)[1],
                      re.search(r"^StateDirectory=(.*)|\Z", path.read_text(), re.M)[1])
@@ -179,6 +185,16 @@ class Reader:
         self.start(f"node_modules/.bin/{command} --data data", "")
         url = self.programs[-1].wait_ready("ready url=(.*)")[1]
         self.run_in_shell(f"export MUSTER_URL={url}")
+
+    def run_with_source_library(self, language, start, submit):
+        """Starts `muster ...` with the Ruby or Python library in the source, which saves packing
+        it. Then runs `submit`, and returns its output."""
+        muster, variable, library = SOURCE_LIBRARIES[language]
+        env = f"env PYTHONDONTWRITEBYTECODE=1 {variable}='{TOP / library}'"
+        start, submit = (one.removeprefix("bundle exec ") for one in (start, submit))
+        self.start(f"{env} {start.replace('muster', muster, 1)}", "")
+        url = self.programs[-1].wait_ready("ready url=(.*)")[1]
+        return self.run_in_shell(f"{env} MUSTER_URL={url} {submit}")
 
     def find_program(self, name):
         return next(one for one in reversed(self.programs)

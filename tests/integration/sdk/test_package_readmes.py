@@ -44,14 +44,7 @@ class Readmes(unittest.TestCase):
         self.assertEqual(first.strip(), install)
         for code in files:
             self.reader.save_file(re.match("(?://|#) (.*)", code)[1], code)
-        return (command.strip().removeprefix("bundle exec ") for command in (start, submit))
-
-    def assertGreets(self, start, submit, variable, library):
-        env = f"env PYTHONDONTWRITEBYTECODE=1 {variable}='{TOP / library}'"
-        self.reader.start(f"{env} {start}", "")
-        url = self.reader.programs[-1].wait_ready("ready url=(.*)")[1]
-        self.assertEqual(self.reader.run_in_shell(f"{env} MUSTER_URL={url} {submit}"),
-                         "Hello, Ada\n")
+        return start.strip(), submit.strip()
 
     def test_a_local_build_warns_of_the_registry_and_has_no_dead_links(self):
         for language in "typescript", "ruby", "python":
@@ -76,8 +69,7 @@ class Readmes(unittest.TestCase):
         sdk.run_for_stdout("gem", "unpack", gem, cwd=self.packages)
         readme = (self.packages / gem.stem / "README.md").read_text(encoding="utf-8")
         start, submit = self.follow(readme, "bundle add muster-jobs")
-        self.assertGreets(f'ruby "$SOURCE"/client/sdk/ruby/exe/{start}', submit,
-                          "RUBYLIB", "client/sdk/ruby/lib")
+        self.assertEqual(self.reader.run_with_source_library("Ruby", start, submit), "Hello, Ada\n")
 
         page = sdk.run_for_stdout("ruby", "-r", "rubygems/package", "-r", "rdoc",
                                   "-e", RENDER_DESCRIPTION, gem)
@@ -93,9 +85,8 @@ class Readmes(unittest.TestCase):
                 wheel.read(f"muster_jobs-{VERSION}.dist-info/METADATA"))
         self.assertEqual(metadata["Description-Content-Type"], "text/markdown")
         start, submit = self.follow(metadata.get_payload(), "pip install muster-jobs")
-        muster = "python3 -c 'from muster.cli import main; main()'"
-        self.assertGreets(start.replace("muster", muster, 1), submit,
-                          "PYTHONPATH", "client/sdk/python")
+        self.assertEqual(self.reader.run_with_source_library("Python", start, submit),
+                         "Hello, Ada\n")
 
 
 if __name__ == "__main__":

@@ -26,13 +26,8 @@ class Jobs(unittest.TestCase):
         text = (TOP / "README.md").read_text(encoding="utf-8")
         return re.search(rf"^\| \[{language}.* \| `(.*)` \| `(.*)` \|$", text, re.M).groups()
 
-    def run_from_source(self, language, muster, variable, library):
-        """Runs both commands with the library in the source, which saves packing it."""
-        start, submit = (one.removeprefix("bundle exec ") for one in self.commands(language))
-        env = f"env PYTHONDONTWRITEBYTECODE=1 {variable}='{TOP / library}'"
-        self.reader.start(f"{env} {start.replace('muster', muster, 1)}", "")
-        url = self.reader.programs[-1].wait_ready("ready url=(.*)")[1]
-        self.assertEqual(self.reader.run_in_shell(f"{env} MUSTER_URL={url} {submit}"),
+    def run_from_source(self, language):
+        self.assertEqual(self.reader.run_with_source_library(language, *self.commands(language)),
                          "Hello, Ada\n")
 
     def test_typescript_succeeds_at_the_second_attempt(self):
@@ -45,12 +40,10 @@ class Jobs(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("ruby"), "ruby is not installed")
     def test_ruby(self):
-        self.run_from_source("Ruby", 'ruby "$SOURCE/client/sdk/ruby/exe/muster"',
-                             "RUBYLIB", "client/sdk/ruby/lib")
+        self.run_from_source("Ruby")
 
     def test_python(self):
-        self.run_from_source("Python", "python3 -c 'from muster.cli import main; main()'",
-                             "PYTHONPATH", "client/sdk/python")
+        self.run_from_source("Python")
 
 
 class Installation(unittest.TestCase):
