@@ -107,7 +107,7 @@ class Moving(unittest.TestCase):
         self.reader.save_file("jobs.ts", self.code_block("ts", "job("))
         self.reader.save_file("muster.yaml",
                               self.code_block("yaml", "digest") + "    backoff: fixed:10ms\n")
-        self.reader.install_library_and_start(self.code_block("sh", "npx"))
+        self.reader.install_library_and_start(self.code_block("sh", "muster up"))
         job = self.trigger_and_wait("digest")
         self.assertEqual(job["result"], 204)
         self.assertEqual(asked, 2 * [("/api/cron/digest", "Bearer s3cret", job["id"])])

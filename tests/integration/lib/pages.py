@@ -177,11 +177,11 @@ class Reader:
             assert self.status == 0, f"{command}: status {self.status}\n{output}"
 
     def install_library_and_start(self, script):
-        """Installs the TypeScript library and tsx, and starts the script's `npx ... muster`."""
+        """Installs the TypeScript library and tsx, and starts the script's `muster` command."""
         sdk.npm_install_offline(self.folder, sdk.pack_tarballs()[0])
         (self.folder / "node_modules/tsx").symlink_to(sdk.LIBRARY / "node_modules/tsx")
         # npx is left out: it does not forward signals, and a test signals only one process.
-        command = re.search("^npx --no (muster [^#\n]*)", script, re.M)[1]
+        command = re.search(r"^(?:npx --no |node_modules/\.bin/)(muster [^#\n]*)", script, re.M)[1]
         self.start(f"node_modules/.bin/{command} --data data", "")
         url = self.programs[-1].wait_ready("ready url=(.*)")[1]
         self.run_in_shell(f"export MUSTER_URL={url}")

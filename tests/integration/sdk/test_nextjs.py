@@ -151,17 +151,19 @@ class Shop(unittest.TestCase):
             cwd=self.shop)
         self.addCleanup(service.stop)
         service.wait_ready("ready url=")
-        jobs = self.start_npm_script("start:jobs", "")
-        self.start_npm_script("start", f"--hostname 127.0.0.1 --port {web}").wait_ready("Ready")
+        jobs = self.start_npm_script("start:jobs")
+        self.start_npm_script(
+            "start", f"exec {{}} --hostname 127.0.0.1 --port {web}").wait_ready("Ready")
         jobs.wait_ready("worker: ready")
         # The first request creates the database.
         urllib.request.urlopen(self.url, timeout=60).close()
         with contextlib.closing(sqlite3.connect(self.shop / "data/shop.db", timeout=30)) as db:
             db.executescript(COUNT_UPDATES)
 
-    def start_npm_script(self, name, options):
+    def start_npm_script(self, name, template="{}"):
+        """Runs the script in a shell, as npm does. Only that shell gets the signal to stop."""
         command = json.loads((self.shop / "package.json").read_text())["scripts"][name]
-        program = self.cluster.start(name, ["sh", "-c", f"exec {command} {options}"], cwd=self.shop)
+        program = self.cluster.start(name, ["sh", "-c", template.format(command)], cwd=self.shop)
         self.addCleanup(program.stop)
         return program
 
@@ -201,7 +203,7 @@ class Shop(unittest.TestCase):
             if re.match(r"\S*muster-worker |\S*node .*runner", command):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
-        self.start_npm_script("start:jobs", "")  # as a service manager would
+        self.start_npm_script("start:jobs")  # as a service manager would
 
     def wait_for_report(self):
         wait_for(lambda: self.newest_job("report.daily").get("state") == "completed", "the report")
