@@ -1,7 +1,12 @@
 /* sample.c: a small store with rows in every table, and ways to damage it. */
 #include "tests/unit/broker/store/sample.h"
 
+#include <stdio.h>
+
+#include "broker/store/backup/verify.h"
+
 uint64_t sample_ids[SAMPLE_JOB_COUNT];
+static char problems[8192];
 
 static struct op *submit(struct fixture *fx, enum sample_job job)
 {
@@ -117,7 +122,13 @@ int sample_up(void **state)
     for (enum table table = 0; table < TABLE_COUNT; table++)
         if (table != TABLE_SCHEDULE_GONE && fx_rows(fx, table) == 0)
             fail_msg("the sample has no row in table %s", table_name(table));
-    return 0;
+    return engine_begin(fx->engine);
+}
+
+int sample_down(void **state)
+{
+    engine_abort(((struct fixture *)*state)->engine);
+    return fixture_down(state);
 }
 
 bool sample_find_key(struct fixture *fx, enum table table, uint64_t n, struct key *ret)
@@ -163,4 +174,34 @@ struct record sample_get_job(struct fixture *fx, enum sample_job job)
 void sample_put_job(struct fixture *fx, const struct record *job)
 {
     assert_int_equal(job_put(fx->store, &job->head, &job->spec, job->args), 0);
+}
+
+void sample_undo_damage(struct fixture *fx)
+{
+    engine_abort(fx->engine);
+    assert_int_equal(engine_begin(fx->engine), 0);
+}
+
+static void record_problem_line(void *user, const char *text)
+{
+    (void)user;
+    size_t len = strlen(problems);
+    snprintf(problems + len, sizeof problems - len, "%s\n", text);
+}
+
+void expect_problem_and_abort(struct fixture *fx, const char *words)
+{
+    struct verify v = {.engine = fx->engine, .on_problem = record_problem_line};
+    problems[0] = '\0';
+    assert_int_equal(verify_records(&v), 0);
+    engine_abort(fx->engine);
+    if (!strstr(problems, words))
+        fail_msg("\"%s\" is not among: %s", words, problems);
+}
+
+void expect_problem_in_table(struct fixture *fx, enum table table)
+{
+    char words[64];
+    snprintf(words, sizeof words, "table %s,", table_name(table));
+    expect_problem_and_abort(fx, words);
 }

@@ -22,8 +22,10 @@ enum sample_job {
 
 extern uint64_t sample_ids[SAMPLE_JOB_COUNT];
 
-/* A cmocka setup: fixture_memory() with the sample committed. */
+/* A cmocka setup: fixture_memory() with the sample committed. It leaves a transaction open, in
+ * which the test does its damage. */
 int sample_up(void **state);
+int sample_down(void **state);
 
 /* The others need an open transaction. */
 
@@ -37,5 +39,11 @@ void sample_delete_row(struct fixture *fx, enum table table, struct slice key);
 /* Reads a job that has a row by ID. It stays valid until the next call. */
 struct record sample_get_job(struct fixture *fx, enum sample_job job);
 void sample_put_job(struct fixture *fx, const struct record *job);
+/* Aborts the transaction, and begins another. */
+void sample_undo_damage(struct fixture *fx);
+/* Checks that verification reports a problem with these words, and aborts the transaction. */
+void expect_problem_and_abort(struct fixture *fx, const char *words);
+/* The same, for a problem that names the table. */
+void expect_problem_in_table(struct fixture *fx, enum table table);
 
 #endif

@@ -1,16 +1,11 @@
 /* test_verify_flow.c: each kind of damage to jobs, limits, groups, keys and batches is found. */
-#include "tests/unit/broker/store/fixture.h"
+#include "tests/unit/broker/store/sample.h"
 
-#include <stdio.h>
-
-#include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow.h"
 
 static struct {
     uint64_t ordered, shared, unique; /* the first job of each group */
 } ids;
-
-static char problems[4096];
 
 /* Submits `count` jobs with this one-letter key as their group, or as their unique key. */
 static uint64_t submit_grouped_or_unique(struct fixture *fx, const char *key, uint32_t count,
@@ -49,34 +44,11 @@ static void fill_store_with_groups(struct fixture *fx)
     fx_verify(fx);
 }
 
-static void record_problem_line(void *user, const char *text)
-{
-    (void)user;
-    size_t len = strlen(problems);
-    snprintf(problems + len, sizeof problems - len, "%s\n", text);
-}
-
-/* Verifies what the open transaction has done, and undoes it. */
-static void expect_problem_and_abort(struct fixture *fx, const char *words)
-{
-    struct verify v = {.engine = fx->engine, .on_problem = record_problem_line};
-    problems[0] = '\0';
-    assert_int_equal(verify_records(&v), 0);
-    engine_abort(fx->engine);
-    if (!strstr(problems, words))
-        fail_msg("\"%s\" is not among: %s", words, problems);
-}
-
 static void begin_and_find_nth_key(struct fixture *fx, enum table table, uint64_t n,
                                    struct key *ret)
 {
-    struct key from = {0};
-    struct dec d;
     assert_int_equal(engine_begin(fx->engine), 0);
-    for (uint64_t i = 0; i <= n; i++) {
-        assert_int_equal(row_first(fx->store, table, key_slice(&from), 0, ret, &d), 0);
-        key_after(&from, key_slice(ret));
-    }
+    assert_true(sample_find_key(fx, table, n, ret));
 }
 
 static void missing_or_unreadable_rows_are_reported(void **state)
@@ -256,13 +228,6 @@ static void each_missing_row_of_a_batch_is_reported(void **state)
                                      tables[t] == TABLE_UNFINISHED ? "is inconsistent" : "batch");
         }
     }
-}
-
-static void expect_problem_in_table(struct fixture *fx, enum table table)
-{
-    char words[64];
-    snprintf(words, sizeof words, "table %s,", table_name(table));
-    expect_problem_and_abort(fx, words);
 }
 
 /* The stray row has a valid checksum. */

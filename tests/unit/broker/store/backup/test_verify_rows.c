@@ -1,45 +1,13 @@
 /* test_verify_rows.c: --verify finds rows that have a valid checksum, but cannot be right. */
 #include "tests/unit/broker/store/sample.h"
 
-#include <stdio.h>
-
-#include "broker/store/backup/verify.h"
 #include "broker/store/flow/flow.h"
 #include "broker/store/tables/meta.h"
-
-static char problems[8192];
-
-static void record_problem_line(void *user, const char *text)
-{
-    (void)user;
-    size_t len = strlen(problems);
-    snprintf(problems + len, sizeof problems - len, "%s\n", text);
-}
-
-/* Leaves a transaction open, in which the test does its damage. */
-static int set_up(void **state)
-{
-    (void)sample_up(state);
-    return engine_begin(((struct fixture *)*state)->engine);
-}
-
-static int tear_down(void **state)
-{
-    engine_abort(((struct fixture *)*state)->engine);
-    return fixture_down(state);
-}
 
 /* Checks that a problem names the table, and undoes the damage. */
 static void expect_problem_in(struct fixture *fx, enum table table)
 {
-    char words[64];
-    struct verify v = {.engine = fx->engine, .on_problem = record_problem_line};
-    problems[0] = '\0';
-    assert_int_equal(verify_records(&v), 0);
-    snprintf(words, sizeof words, "table %s,", table_name(table));
-    if (!strstr(problems, words))
-        fail_msg("\"%s\" is not among: %s", words, problems);
-    engine_abort(fx->engine);
+    expect_problem_in_table(fx, table);
     assert_int_equal(engine_begin(fx->engine), 0);
 }
 
@@ -155,7 +123,7 @@ static void inconsistent_schedules_are_reported(void **state)
     expect_problem_in(fx, TABLE_META);
 }
 
-#define DAMAGE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define DAMAGE(test) cmocka_unit_test_setup_teardown(test, sample_up, sample_down)
 
 int main(void)
 {

@@ -27,28 +27,20 @@ static unsigned count_all_notes(void)
     return sum;
 }
 
-/* Leaves a transaction open, in which the test does its damage. */
 static int set_up(void **state)
 {
-    (void)sample_up(state);
+    int error = sample_up(state);
     struct fixture *fx = *state;
     settings = (struct salvage){.now_ms = fx->wall_ms, .on_note = count_note};
     saved = (struct fixture){.options = fx->options, .wall_ms = fx->wall_ms, .b = batch_new()};
-    return engine_begin(fx->engine);
+    return error;
 }
 
 static int tear_down(void **state)
 {
-    engine_abort(((struct fixture *)*state)->engine);
     batch_free(saved.b);
     store_close(&saved.store);
-    return fixture_down(state);
-}
-
-static void undo_damage(struct fixture *fx)
-{
-    engine_abort(fx->engine);
-    assert_int_equal(engine_begin(fx->engine), 0);
+    return sample_down(state);
 }
 
 /* Salvages into `saved`, which has to pass verification if that succeeds. `sweep` may be NULL. */
@@ -176,7 +168,7 @@ static void damage_to_one_row_costs_only_the_job_in_it(void **state)
             if (error || count_missing_jobs() != loses_job || (loses_job && !notes[NOTE_LOSS]))
                 fail_msg("table %s, row %u, harm %d: %s", table_name(table),
                          (unsigned)(n / HARM_COUNT), harm, error ? saved.why : "wrong losses");
-            undo_damage(fx);
+            sample_undo_damage(fx);
         }
     }
 }
@@ -232,7 +224,7 @@ static void jobs_of_an_uncertain_lane_are_kept_in_a_paused_queue(void **state)
         assert_true(text_is(lane_row_find(saved.store, 1)->queue_name, cases[i].saved_in));
         assert_int_equal(is_saved_queue_paused(cases[i].saved_in), cases[i].paused);
         assert_int_equal(count_missing_jobs(), 0);
-        undo_damage(fx);
+        sample_undo_damage(fx);
     }
 }
 
@@ -252,7 +244,7 @@ static void a_lost_job_is_named_once_and_frees_its_key_and_checkpoint(void **sta
         bool had_key = jobs[i] == SAMPLE_KEYED || jobs[i] == SAMPLE_UNIQUE;
         assert_int_equal(fx_rows(&saved, TABLE_KEY), had_key ? 1 : 2);
         assert_int_equal(fx_rows(&saved, TABLE_CHECKPOINT), jobs[i] != SAMPLE_UNIQUE);
-        undo_damage(fx);
+        sample_undo_damage(fx);
     }
 }
 
@@ -303,7 +295,7 @@ static void a_waiter_is_parked_only_if_it_needs_a_batch_that_lost_a_member(void 
         assert_int_equal(notes[NOTE_BATCH], 1);
         assert_int_equal(saved_batch("a").lost, 1);
         assert_int_equal(saved_state(SAMPLE_WAITER), cases[i].state);
-        undo_damage(fx);
+        sample_undo_damage(fx);
     }
 }
 
@@ -379,7 +371,7 @@ static void a_store_of_a_newer_version_is_refused(void **state)
     struct fixture *fx = *state;
     assert_int_equal(meta_put_number(fx->store, META_FORMAT, STORE_FORMAT + 1), 0);
     assert_int_equal(try_salvage(fx, &(struct remains){0}, NULL), MUSTER_ENEWER);
-    undo_damage(fx);
+    sample_undo_damage(fx);
     assert_int_equal(meta_put_number(fx->store, META_ID_HIGH, ID_MAX + 1), 0);
     assert_int_equal(try_salvage(fx, &(struct remains){0}, NULL), MUSTER_ENEWER);
     assert_int_equal(fx_rows(&saved, TABLE_JOB), 0);
