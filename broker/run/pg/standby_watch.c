@@ -20,8 +20,8 @@ static const struct standby_watch_warning warnings[] = {
                       "the standby is lagging and cannot take over: check its host and its log"},
     [STANDBY_NONE] =
         {"no_standby",
-         "there is no standby to take over: start musterd on the other host. If it exits because "
-         "it is too old, upgrade it"},
+         "there is no standby broker: start musterd on the other host, and upgrade it first if "
+         "it is older than this broker"},
 };
 
 static const struct standby_watch_warning keys_warning = {
