@@ -25,6 +25,11 @@ const char *http_header(const struct request *r, const char *name)
     return NULL;
 }
 
+bool http_is_proxied(const struct request *r)
+{
+    return http_header(r, "Forwarded") != NULL;
+}
+
 unsigned http_response_status(const struct request *r)
 {
     return exchange_of(r)->status;

@@ -133,7 +133,7 @@ static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool d
         up.parts[id].out = (struct relay){.from = -1, .to = STDOUT_FILENO};
         up.parts[id].err = (struct relay){.from = -1, .to = STDERR_FILENO};
     }
-    (void)setenv(UNDER_UP_VARIABLE, "1", 1);
+    (void)setenv(UNDER_UP_VARIABLE, up_command_name(&up), 1);
     notify_open();
     int status = check_args_and_prepare_start(&up, words, count);
     if (!status && !options.only_check)

@@ -14,6 +14,7 @@
 #define SESSION_SECONDS   (30u * 24 * 3600)
 #define CHALLENGE         "Bearer realm=\"muster\""
 #define CHALLENGE_INVALID CHALLENGE ", error=\"invalid_token\""
+#define MAKE_TOKEN        "create one with `muster web token NAME --role ROLE --tokens FILE`"
 
 static const struct {
     bool anyone, watch, roles[WEB_ROLE_COUNT];
@@ -258,18 +259,51 @@ static bool check_queue_and_schedule_scope(const struct access_request *r, struc
     return true;
 }
 
+/* ---- without tokens ---- */
+
+static const char *how_to_use_tokens(void)
+{
+    return flag_or_key("start muster web with --tokens FILE", "set `tokens: FILE` under `web`");
+}
+
+static bool has_bearer_watch_token(const struct access_request *r)
+{
+    struct slice text = r->authorization;
+    return strip_bearer_prefix(&text) && text.len == SIGNED_TOKEN_TEXT_BYTES - 1;
+}
+
+static bool comes_from_visitor(const struct access_rules *rules, const struct access_request *r)
+{
+    return r->proxied && !rules->trusts_proxies && r->about != ABOUT_HEALTH;
+}
+
+static bool check_request_is_local(const struct access_rules *rules, const struct access_request *r,
+                                   struct access_verdict *v)
+{
+    bool watches = rights[r->right].watch && (r->token.len || has_bearer_watch_token(r));
+    if (comes_from_visitor(rules, r) && !watches)
+        return set_denial_verdict(
+            v, 421, "a request through a proxy requires a token; " MAKE_TOKEN ", and %s",
+            how_to_use_tokens());
+    if (host_is_loopback(r->host))
+        return true;
+    return set_denial_verdict(v, 421,
+                              "without tokens, only local requests are allowed: the host must be "
+                              "localhost, 127.0.0.1 or [::1], not \"%.*s\"; behind a proxy, %s",
+                              (int)(r->host.len < 100 ? r->host.len : 100),
+                              r->host.len ? (const char *)r->host.data : "", how_to_use_tokens());
+}
+
+/* ---- the verdict ---- */
+
 static bool authenticate_and_authorize(const struct access_rules *rules,
                                        const struct access_request *r, uint64_t now_unix,
                                        struct access_verdict *v)
 {
     enum credential credential = CREDENTIAL_NONE;
-    if (rules->open && !host_is_loopback(r->host))
-        return set_denial_verdict(v, 421,
-                                  "without tokens, only local requests are allowed: the host must "
-                                  "be localhost, 127.0.0.1 or [::1], not \"%.*s\"",
-                                  (int)(r->host.len < 100 ? r->host.len : 100),
-                                  r->host.len ? (const char *)r->host.data : "");
-    if (rules->open && !r->token.len) {
+    if (rules->open && !check_request_is_local(rules, r, v))
+        return false;
+    if (rules->open && !r->token.len && !comes_from_visitor(rules, r)) {
         size_t cursor = 0;
         v->grant.token = token_add_ref(strmap_next(&rules->tokens->by_name, &cursor));
     } else if (!rights[r->right].anyone && !authenticate(rules, r, now_unix, v, &credential))
@@ -322,21 +356,20 @@ static bool is_local_address(const struct sockaddr *address)
 int access_check_server_exposure(const struct access_rules *rules, const struct sockaddr *address,
                                  char *why, size_t why_size)
 {
-    static const char make[] = "create one with `muster web token NAME --role ROLE --tokens FILE`";
-    const char *use =
-        flag_or_key("start muster web with --tokens FILE", "set `tokens: FILE` under `web`");
     if (rules->public_url && !url_valid(rules->public_url))
         (void)snprintf(
             why, why_size,
             "public-url: invalid URL \"%s\"; expected a URL such as https://jobs.example.org",
             rules->public_url);
     else if (rules->open && !is_local_address(address))
-        (void)snprintf(why, why_size, "accepting remote connections requires tokens; %s, and %s",
-                       make, use);
+        (void)snprintf(why, why_size,
+                       "accepting remote connections requires tokens; " MAKE_TOKEN ", and %s",
+                       how_to_use_tokens());
     else if (rules->open && rules->public_url && !url_is_loopback(rules->public_url))
         (void)snprintf(why, why_size,
-                       "public-url: %s is not a local address, so tokens are required; %s, and %s",
-                       rules->public_url, make, use);
+                       "public-url: %s is not a local address, so tokens are required; " MAKE_TOKEN
+                       ", and %s",
+                       rules->public_url, how_to_use_tokens());
     else
         return 0;
     return MUSTER_EINVAL;

@@ -2,7 +2,9 @@
  * side effects.
  *
  * Without tokens, only this machine is served, and only under names that always mean this machine:
- * another site could make its own name resolve to 127.0.0.1. With tokens, every request needs one.
+ * another site could make its own name resolve to 127.0.0.1. A proxy's visitors are not local, so
+ * they need a watch token. With tokens, every request needs one.
+ *
  * Credentials that browsers send automatically (a cookie, or none at all) do not prove the user's
  * intent, so requests that change something must then come from our own page. */
 #ifndef CLIENT_WEB_AUTH_ACCESS_H
@@ -27,7 +29,8 @@ enum right {
 enum access_subject {
     ABOUT_JOBS,      /* jobs, queues, workers and statistics */
     ABOUT_SCHEDULES, /* schedules and the jobs that they run */
-    ABOUT_ITSELF     /* the browser's session */
+    ABOUT_ITSELF,    /* the browser's session */
+    ABOUT_HEALTH     /* whether this server works */
 };
 
 struct access_rules {
@@ -35,6 +38,7 @@ struct access_rules {
     bool open;              /* no tokens file: only this machine is served */
     const char *public_url; /* the address for users, if there is a proxy; or NULL */
     const char *base_path;  /* NULL: none */
+    bool trusts_proxies;    /* for development: their requests count as local */
 };
 
 /* Missing headers and names are SLICE_EMPTY. */
@@ -42,6 +46,7 @@ struct access_request {
     struct slice host, origin, fetch_site, authorization, cookie; /* headers */
     struct slice token;                                           /* from the address: ?token= */
     bool changes; /* the method is neither GET nor HEAD */
+    bool proxied; /* a proxy has added a header */
     enum right right;
     enum access_subject about;
     struct slice queue, schedule, batch; /* named by the request */
@@ -49,7 +54,7 @@ struct access_request {
 };
 
 struct access_verdict {
-    unsigned status; /* 0: served; or 401 with `challenge`, 403, 421 (the Host is not ours) */
+    unsigned status; /* 0: served; or 401 with `challenge`, 403, 421 (not a local request) */
     struct grant grant;
     char why[ACCESS_WHY_BYTES]; /* for people: why it is refused */
     const char *challenge;      /* the value of the header WWW-Authenticate */

@@ -459,6 +459,24 @@ const char *http_header(const struct request *r, const char *name)
     return MHD_lookup_connection_value(e->connection, MHD_HEADER_KIND, name);
 }
 
+static enum MHD_Result find_proxy_header(void *found, enum MHD_ValueKind kind, const char *name,
+                                         const char *value)
+{
+    static const char prefix[] = "X-Forwarded-";
+    (void)kind, (void)value;
+    *(bool *)found = strncasecmp(name, prefix, strlen(prefix)) == 0 ||
+                     strcasecmp(name, "Forwarded") == 0 || strcasecmp(name, "X-Real-IP") == 0;
+    return *(bool *)found ? MHD_NO : MHD_YES;
+}
+
+bool http_is_proxied(const struct request *r)
+{
+    bool found = false;
+    (void)MHD_get_connection_values(exchange_of(r)->connection, MHD_HEADER_KIND, find_proxy_header,
+                                    &found);
+    return found;
+}
+
 /* ---- the server ---- */
 
 static int start_daemon(struct http *h)

@@ -100,6 +100,8 @@ size_t http_open_request_count(const struct http *h);
 
 /* Returns a header of the request, or NULL. */
 const char *http_header(const struct request *r, const char *name);
+/* Whether the request has a header that proxies add: Forwarded, X-Forwarded-* or X-Real-IP. */
+bool http_is_proxied(const struct request *r);
 /* Returns the decoded value of a query parameter, or NULL if the request does not have it. */
 const char *http_param(const struct request *r, const char *name);
 /* Returns the HTTP status of the request's answer, or 0 if it has not been answered yet. */

@@ -12,6 +12,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/text/utf8.h"
+#include "proto/settings/setting_name.h"
 
 #define LINES_PER_S 20
 
@@ -27,7 +28,8 @@ int admission_load_tokens(struct web *w, char *why, size_t why_size)
     const struct options *o = &w->options;
     w->rules = (struct access_rules){.open = !o->tokens && !token_from_environment(),
                                      .public_url = o->public_url,
-                                     .base_path = o->base_path};
+                                     .base_path = o->base_path,
+                                     .trusts_proxies = runs_under_dev()};
     if (!w->rules.open)
         return tokens_load(o->tokens, &w->rules.tokens, why, why_size);
     char *dir = options_data_dir(o);
@@ -169,6 +171,8 @@ static void fill_access_target_from_url(const struct request *r, struct access_r
         ret->schedule = slice_str(r->name);
     } else if (route_has_prefix(r, "/v1/session")) {
         ret->about = ABOUT_ITSELF;
+    } else if (r->route->handle == web_healthz || r->route->handle == web_readyz) {
+        ret->about = ABOUT_HEALTH;
     } else if (route_has_prefix(r, "/v1/queues/")) {
         ret->queue = slice_str(r->name);
     } else if (route_has_prefix(r, "/v1/batches/")) {
@@ -210,6 +214,7 @@ bool admission_check(struct request *r)
         .cookie = header_slice(r, "Cookie"),
         .token = slice_str(http_param(r, "token")),
         .changes = strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0,
+        .proxied = http_is_proxied(r),
         .right = r->route->right,
     };
     struct access_verdict verdict;

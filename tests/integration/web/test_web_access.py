@@ -341,6 +341,39 @@ class Start(WebCase):
                     answer = self.ask(method, path, Origin="http://elsewhere.example")
                     self.assertEqual(answer.status, 403)
 
+    def test_every_route_but_health_refuses_a_proxy(self):
+        routes = [(method, path) for method, path, _, _ in sample_requests()] + [("GET", "/")]
+        for method, path in routes:
+            with self.subTest(f"{method} {path}"):
+                answer = self.ask(method, path, X_Forwarded_For="192.0.2.1")
+                if path in ("/healthz", "/readyz"):
+                    self.assertEqual(answer.status, 200)
+                else:
+                    self.assert_problem(answer, 421, "denied", "muster web token", "--tokens")
+        self.assertRegex(self.web.log(), "audit: refused.* proxy .*muster web token")
+
+    def test_each_header_of_a_proxy_counts(self):
+        for name in ("Forwarded", "x-forwarded-host", "X-Forwarded-Proto", "X-FORWARDED-PORT",
+                     "X-Forwarded-Prefix", "X-Real-IP", "x-real-ip"):
+            for value in "a", "":
+                self.get("/v1/jobs", 421, **{name: value, "Accept": "*/*"})
+        self.get("/v1/jobs", X_Forward="a", Forwarded_By="a")
+
+    def test_only_a_watch_token_gets_through_a_proxy(self):
+        job, other = (self.post("/v1/jobs", {"kind": "good", "args": 1}, 201) for _ in range(2))
+        path, token = f"/v1/jobs/{job['id']}", job["watch_token"]
+        cookie = self.ask("POST", "/v1/session").headers["Set-Cookie"].split(";")[0]
+        proxy = {"X-Forwarded-Host": "shop.example"}
+        self.assertNotIn("args", self.get(f"{path}?token={token}", **proxy))
+        self.assertNotIn("args", self.get(path, Authorization=f"Bearer {token}", **proxy))
+        self.assertIn("event: end", self.get(f"{path}/events?token={token}", **proxy).body)
+        self.get(f"/v1/jobs/{other['id']}?token={token}", 403, **proxy)
+        self.get(f"{path}?token=guess", 401, Cookie=cookie, **proxy)
+        self.get(path, 401, Authorization=f"Bearer {'A' * len(token)}", **proxy)
+        self.get(f"{path}?token=", 421, **proxy)
+        self.get(path, 421, Cookie=cookie, **proxy)
+        self.get("/v1/jobs", 421, Authorization=f"Bearer {token}", **proxy)
+
     def test_a_page_is_tried(self):
         """A watch token works without --tokens too, so that a page can be tried in development."""
         made = self.post("/v1/jobs", {"kind": "good"}, 201)

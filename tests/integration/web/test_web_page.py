@@ -201,14 +201,14 @@ class Proxies(PageCase):
         return Answer(connection.getresponse())
 
     def check_refusal_and_events(self):
-        """Checks that the proxy refuses outside requests without tokens, and that events arrive
-        while the job runs."""
-        self.assert_problem(self.request_through_proxy("GET", "/v1/queues",
-                                                       host="jobs.example.org"), 421,
-                            "denied")
-        job = self.request_through_proxy("POST", "/v1/jobs", '{"kind": "hold"}').json()["id"]
+        """Checks that visitors are refused without tokens, whichever host they name, and that a
+        watch token's events arrive while the job runs."""
+        for host in "jobs.example.org", "127.0.0.1":
+            self.assert_problem(self.request_through_proxy("GET", "/v1/queues", host=host), 421,
+                                "denied", "--tokens")
+        job = self.post("/v1/jobs", {"kind": "hold"}, 201)
         connection = self.connect()
-        connection.request("GET", f"/v1/jobs/{job}/events")
+        connection.request("GET", f"/v1/jobs/{job['id']}/events?token={job['watch_token']}")
         events = connection.getresponse()
         self.assertEqual(events.status, 200)
         self.assertIn(b"event: state\n", iter(events.readline, b""))
@@ -235,6 +235,15 @@ class Proxies(PageCase):
     def test_nginx(self):
         self.start_nginx(self.example_text("nginx"))
         self.check_refusal_and_events()
+
+    def test_nginx_that_names_the_local_address_as_the_host(self):
+        self.start_nginx(f"server {{ listen 443 ssl; location / {{ proxy_pass {self.url};\n"
+                         "proxy_set_header X-Forwarded-For $remote_addr; } }")
+        self.assert_problem(self.request_through_proxy("GET", "/v1/jobs", host="shop.example"),
+                            421, "denied", "through a proxy", "muster web token")
+        self.assert_problem(self.request_through_proxy("POST", "/v1/queues/a/pause?create=true"),
+                            421, "denied", "through a proxy")
+        self.assertEqual(self.get("/v1/queues"), [])
 
     def test_caddy(self):
         self.start_caddy(self.example_text("caddy"))

@@ -126,7 +126,7 @@ static void check_access_verdicts(const struct row *rows, size_t count, bool ope
     for (size_t i = 0; i < count; i++) {
         const struct row *row = &rows[i];
         char authorization[300], cookie[300], token[300];
-        const struct access_rules rules = {open ? anyone : tokens, open, row->url, NULL};
+        const struct access_rules rules = {open ? anyone : tokens, open, row->url, NULL, false};
         access_cookie_name(&rules, slice_str(row->host), secret_named("cookie", 6));
         const struct access_request request = {
             .host = slice_str(row->host),
@@ -459,7 +459,7 @@ static void a_cookie_allows_changes_only_from_the_own_origin(void **state)
 static void session_cookies_have_the_right_attributes(void **state)
 {
     (void)state;
-    struct access_rules rules = {tokens, false, NULL, NULL};
+    struct access_rules rules = {.tokens = tokens};
     const struct slice host = slice_str("10.0.0.5:7680");
     struct grant root = {.token = token_named("root")};
     char cookie[ACCESS_COOKIE_BYTES];
@@ -498,7 +498,7 @@ static void each_server_has_its_own_cookie_name(void **state)
     enum { COUNT = sizeof rows / sizeof rows[0] };
     char names[COUNT][ACCESS_NAME_BYTES];
     for (size_t i = 0; i < COUNT; i++) {
-        const struct access_rules rules = {tokens, false, rows[i].url, rows[i].base};
+        const struct access_rules rules = {tokens, false, rows[i].url, rows[i].base, false};
         access_cookie_name(&rules, slice_str(rows[i].host), names[i]);
         for (size_t k = 0; k < i; k++)
             assert_string_not_equal(names[k], names[i]);
@@ -550,7 +550,7 @@ static void unsafe_listen_addresses_are_refused(void **state)
     };
     char why[500];
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        const struct access_rules rules = {NULL, rows[i].open, rows[i].url, NULL};
+        const struct access_rules rules = {NULL, rows[i].open, rows[i].url, NULL, false};
         const struct sockaddr_in address = {.sin_family = AF_INET,
                                             .sin_addr.s_addr = htonl(rows[i].address)};
         why[0] = '\0';
@@ -560,7 +560,7 @@ static void unsafe_listen_addresses_are_refused(void **state)
         if (rows[i].expected_text && !strstr(why, rows[i].expected_text))
             fail_msg("not \"%s\": %s", rows[i].expected_text, why);
     }
-    const struct access_rules open = {NULL, true, NULL, NULL};
+    const struct access_rules open = {.open = true};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
     assert_int_equal(access_check_server_exposure(&open, (struct sockaddr *)&v6, why, sizeof why),
                      0);
