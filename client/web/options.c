@@ -6,9 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/web/auth/tokens.h"
 #include "proto/base/limits.h"
+#include "proto/base/os/log_line.h"
 #include "proto/conn/curve.h"
 #include "proto/settings/program_options.h"
+#include "proto/settings/setting_name.h"
+#include "proto/settings/variables.h"
 
 static const char about[] =
     "Serves the web page, the HTTP API and the metrics of one or more muster brokers.\v"
@@ -82,6 +86,23 @@ static void normalize_base_path(struct options *o)
         path[len - 1] = '\0';
 }
 
+static void warn_of_unknown_variables(void)
+{
+    struct variable found;
+    for (size_t cursor = 0; variables_next(&table, "MUSTER_WEB_", &cursor, &found);) {
+        const struct setting *row = found.nearest;
+        if (strcmp(found.name, row->variable) == 0 || strcmp(found.name, TOKEN_VARIABLE) == 0)
+            continue;
+        if (*row->variable)
+            log_line("warn", "ignoring the unknown environment variable %s; did you mean %s?",
+                     found.name, row->variable);
+        else
+            log_line("warn", "ignoring the unknown environment variable %s; did you mean %s%s%s?",
+                     found.name, flag_or_key("--", "`"), row->key,
+                     flag_or_key("", "` under `web`"));
+    }
+}
+
 void options_read(int argc, char **argv, struct options *ret)
 {
     struct options checked = {0};
@@ -90,6 +111,7 @@ void options_read(int argc, char **argv, struct options *ret)
         program_exit_usage_error(&program, "out of memory");
     (void)program_options_read(&program, argc, argv, ret, &checked);
     options_fini(&checked);
+    warn_of_unknown_variables();
     normalize_base_path(ret);
     check_curve_keys(ret);
     if (ret->only_check)

@@ -13,6 +13,7 @@
 #include "proto/base/text/text.h"
 #include "proto/conn/endpoint_parse.h"
 #include "proto/settings/setting_name.h"
+#include "proto/settings/variables.h"
 
 static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, said, about)                                   \
@@ -75,37 +76,14 @@ int config_from_environment(struct config *c, char *why, size_t why_size)
     return 0;
 }
 
-/* Kubernetes and Docker set variables with these names in every container if there is a service
- * called `musterd`. */
-static bool from_elsewhere(const char *key)
-{
-    return strncmp(key, "SERVICE_", 8) == 0 || strncmp(key, "PORT", 4) == 0;
-}
-
 void config_stray_variables(void (*tell)(const char *name, const char *nearest))
 {
-    static const char prefix[] = "MUSTERD_";
-    for (char **variable = environ; variable && *variable; variable++) {
-        const char *equals = strchr(*variable, '=');
-        if (strncmp(*variable, prefix, sizeof prefix - 1) != 0 || !equals || !equals[1])
-            continue;
-        char name[64], nearest[64];
-        snprintf(name, sizeof name, "%.*s", (int)(equals - *variable), *variable);
-        char *key = name + sizeof prefix - 1;
-        bool known = from_elsewhere(key);
-        for (size_t i = 0; !known && i < config_settings.count; i++) {
-            config_variable(&rows[i], nearest, sizeof nearest);
-            known = strcmp(nearest, name) == 0;
-        }
-        if (known)
-            continue;
-        char dashed[64];
-        snprintf(dashed, sizeof dashed, "%s", key);
-        for (char *p = dashed; *p; p++)
-            *p = *p == '_' ? '-' : *p;
-        const char *meant = settings_nearest_key(&config_settings, slice_str(dashed));
-        config_variable(settings_find(&config_settings, slice_str(meant)), nearest, sizeof nearest);
-        tell(name, nearest);
+    struct variable found;
+    for (size_t cursor = 0; variables_next(&config_settings, "MUSTERD_", &cursor, &found);) {
+        char nearest[VARIABLE_NAME_BYTES];
+        config_variable(found.nearest, nearest, sizeof nearest);
+        if (strcmp(found.name, nearest) != 0)
+            tell(found.name, nearest);
     }
 }
 

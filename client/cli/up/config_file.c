@@ -87,3 +87,13 @@ const char *config_file_env_or_value(const struct config_file *c, enum section s
             return yaml_cstr(&c->tree, pair.value);
     return NULL;
 }
+
+const char *config_file_web_tokens(const struct config_file *c)
+{
+    return config_file_env_or_value(c, SECTION_WEB, "tokens", "MUSTER_WEB_TOKENS");
+}
+
+const char *config_file_web_public_url(const struct config_file *c)
+{
+    return config_file_env_or_value(c, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
+}

@@ -26,5 +26,8 @@ uint64_t config_file_hash(const struct config_file *c, const struct yaml_node *n
  * read again. */
 const char *config_file_env_or_value(const struct config_file *c, enum section section,
                                      const char *key, const char *variable);
+/* The same for two settings of muster web. */
+const char *config_file_web_tokens(const struct config_file *c);
+const char *config_file_web_public_url(const struct config_file *c);
 
 #endif

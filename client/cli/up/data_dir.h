@@ -20,6 +20,9 @@ int data_dir_claim(struct up *up);
 const char *data_dir_file_path(const struct up *up, const char *name, char ret[PATH_MAX]);
 /* Returns `ret` with the path of the tokens file for web. */
 const char *data_dir_tokens_path(const struct up *up, char ret[PATH_MAX]);
+/* Whether web is to use the tokens in the data directory: other hosts can reach it, or
+ * TOKEN_VARIABLE is set, and no `tokens` are configured. */
+bool data_dir_provides_tokens(const struct up *up);
 void data_dir_close(struct up *up);
 
 #endif

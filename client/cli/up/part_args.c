@@ -191,8 +191,7 @@ static void build_scheduler_args(struct words *w, const struct up *up)
 static void build_alerts_args(struct words *w, const struct up *up)
 {
     char path[PATH_MAX];
-    const char *page =
-        config_file_env_or_value(&up->config, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
+    const char *page = config_file_web_public_url(&up->config);
     add_muster_command(w, up, "alerts");
     add_option(w, "page", page ? page : up->url);
     add_option(w, "data", data_dir_file_path(up, DATA_ALERTS, path));

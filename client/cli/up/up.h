@@ -88,10 +88,8 @@ struct up {
     bool quitting;
     uint64_t signalled_ms;
     struct sigterm_senders sigterms;
-    int status; /* exit status */
-    /* Web uses the tokens in the data directory, because other hosts can reach it and no `tokens`
-     * are configured. */
-    bool own_tokens;
+    int status;                   /* exit status */
+    bool own_tokens;              /* data_dir_provides_tokens(), at the start */
     char token[TOKEN_TEXT_BYTES]; /* "" if no token is needed, or its file was deleted */
     /* only for dev: */
     char channel[UP_ADDRESS_BYTES]; /* where the worker listens, as HOST:PORT; "" before */

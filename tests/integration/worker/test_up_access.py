@@ -1,6 +1,8 @@
 """Who may use the HTTP API of `muster up` and `muster dev`, and what they say about it."""
+import re
 import urllib.error
 
+from lib.deploy import new_token
 from lib.main import main
 from lib.up import ANY_PORT, UpCase
 
@@ -20,6 +22,31 @@ class Access(UpCase):
     def test_dev_accepts_a_proxy(self):
         self.start("dev", *ANY_PORT)
         self.assertEqual(self.call_api("queues", **PROXY), [])
+
+    def log_of_a_start(self, **environment):
+        up = self.start("up", "--data=data", *ANY_PORT, environment=environment)
+        self.assertEqual(up.stop(), 0)
+        return up.log()
+
+    def test_tokens_in_the_data_directory_that_are_not_in_use(self):
+        self.assertNotIn("token", self.log_of_a_start())
+        for file in "data/tokens", "other":
+            self.muster("web", "token", "ann", "--role=read", "--tokens", file)
+        self.assertRegex(self.log_of_a_start(), "warn .*data/tokens is not in use.* no token")
+        self.assertRegex(self.log_of_a_start(MUSTER_WEB_TOKENS="other"),
+                         "warn .*data/tokens is not in use.* other")
+        self.assertNotIn("not in use", self.log_of_a_start(MUSTER_WEB_TOKENS="./data/tokens"))
+        self.assertNotIn("not in use", self.log_of_a_start(MUSTER_WEB_ADMIN_TOKEN=new_token()))
+
+    def test_unknown_variables(self):
+        log = self.log_of_a_start(
+            MUSTER_WEB_HIDE="password", MUSTER_WEB_TOKEN="sesame", MUSTER_WEB_TIMEOUT="",
+            MUSTER_WEB_BASE_PATH="/a", MUSTER_WEB_ADMIN_TOKEN=new_token(),
+            MUSTER_WEB_SERVICE_HOST="a", MUSTER_WEB_PORT_7680_TCP="a")  # set by Kubernetes
+        self.assertCountEqual(re.findall("warn .*variable (.*)", log),
+                              ["MUSTER_WEB_HIDE; did you mean `hide` under `web`?",
+                               "MUSTER_WEB_TOKEN; did you mean MUSTER_WEB_TOKENS?"])
+        self.assertNotIn("sesame", log)
 
 
 if __name__ == "__main__":
