@@ -122,17 +122,6 @@ static int take_line(struct keyring *keys, struct access_file *f, struct slice l
     return error;
 }
 
-static int check_whole(const struct keyring *keys, struct access_file *f)
-{
-    if (keyring_count(keys))
-        return access_file_check_final_newline(f);
-    (void)snprintf(
-        f->why, f->why_size,
-        "%s: the file contains no keys; run `muster keygen NAME` and add the line it prints",
-        f->path);
-    return MUSTER_EINVAL;
-}
-
 int keyring_read(const char *path, struct keyring **ret, char *why, size_t why_size)
 {
     struct keyring *keys = calloc(1, sizeof *keys);
@@ -143,8 +132,8 @@ int keyring_read(const char *path, struct keyring **ret, char *why, size_t why_s
         error = MUSTER_ENOMEM;
     while (!error && access_file_next_line(&file, &line, &error))
         error = take_line(keys, &file, line);
-    if (!error)
-        error = check_whole(keys, &file);
+    if (!error && keyring_count(keys))
+        error = access_file_check_final_newline(&file);
     access_file_wipe_and_free(&file);
     if (error == MUSTER_ENOMEM)
         (void)snprintf(why, why_size, "%s: out of memory", path);

@@ -41,8 +41,8 @@ const char *principal_role(const struct principal *key);
  * of them. */
 bool principal_may_connect(const struct principal *key, enum listener listener);
 
-/* Reads a file of up to 64 MiB. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with file, line
- * and error in `why`. */
+/* Reads a file of up to 64 MiB, which may have no keys. Returns MUSTER_EINVAL, MUSTER_EIO or
+ * MUSTER_ENOMEM, with file, line and error in `why`. */
 int keyring_read(const char *path, struct keyring **ret, char *why,
                  size_t why_size) MUSTER_MUSTCHECK;
 void keyring_free(struct keyring **keys);

@@ -27,7 +27,7 @@ int admission_open(struct broker *b, void *context)
         return EXIT_NOT_YET;
     if (curve_read(c->key, &b->identity, why, sizeof why))
         return fail(EXIT_USAGE, "cannot use the broker's key", why);
-    if (keyring_read(c->keys, &b->keys, why, sizeof why))
+    if (key_files_read_keyring(c, &b->keys, why, sizeof why))
         return fail(EXIT_USAGE, "cannot use the keys file", why);
     if (zap_open(&b->zap, context, b->keys, audit_handshake, b, why, sizeof why))
         return fail(EXIT_BIND, "cannot check keys", why);
@@ -75,7 +75,7 @@ static void reload(struct broker *b)
     struct revoked revoked = {0};
     struct keyring *newer = NULL;
     revoked.owners = calloc(keyring_count(b->keys) + 1, sizeof *revoked.owners);
-    if (!revoked.owners || keyring_read(b->config->keys, &newer, why, sizeof why)) {
+    if (!revoked.owners || key_files_read_keyring(b->config, &newer, why, sizeof why)) {
         (void)fail(0, "cannot reload the keys file; the previous keys remain in effect",
                    *why ? why : "out of memory");
         free(revoked.owners);

@@ -48,7 +48,8 @@ int access_file_parse_role_index(struct access_file *f, struct slice word, const
 int access_file_add_pattern(struct access_file *f, const char *thing, struct slice word,
                             struct patterns *to) MUSTER_MUSTCHECK;
 /* Returns MUSTER_EINVAL if the file does not end with a newline. It may then have been cut off,
- * which could lock people out or give somebody more queues. Call this after the last line. */
+ * which could lock people out or give somebody more queues. Call this after the last line,
+ * unless there was no entry: nothing may keep the last one from being revoked. */
 int access_file_check_final_newline(struct access_file *f) MUSTER_MUSTCHECK;
 
 #endif

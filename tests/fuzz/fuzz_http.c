@@ -38,7 +38,7 @@ static struct tokens *load_tokens_from_text(struct slice text)
     char why[700] = "";
     const char *path = fuzz_write_memfd(text);
     CHECK(chmod(path, 0600) == 0);
-    int error = tokens_read_nonempty(path, &tokens, why, sizeof why);
+    int error = tokens_read(path, &tokens, why, sizeof why);
     CHECK(error ? error == MUSTER_EINVAL && *why : tokens->by_name.count > 0);
     return tokens;
 }

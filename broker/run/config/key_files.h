@@ -8,6 +8,9 @@
 #include "broker/store/serving_lease.h"
 #include "proto/conn/curve.h"
 
+/* Like keyring_read() for the file that `keys` names, but logs a warning if it has no keys. */
+int key_files_read_keyring(const struct config *c, struct keyring **ret, char *why,
+                           size_t why_size) MUSTER_MUSTCHECK;
 /* The digest of keys that have been read. It is never one of the special DIGEST_* values. */
 uint32_t key_files_digest(const struct curve_identity *identity, const struct keyring *keys);
 /* Reads both files, and returns their digest, or DIGEST_NO_KEYS if none are set. Returns

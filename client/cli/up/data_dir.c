@@ -177,8 +177,7 @@ static bool has_no_tokens(const char *path)
     struct tokens *tokens = NULL;
     if (access(path, F_OK) && errno == ENOENT)
         return true;
-    bool none =
-        tokens_read_allow_empty(path, &tokens, why, sizeof why) == 0 && !tokens->by_name.count;
+    bool none = tokens_read(path, &tokens, why, sizeof why) == 0 && !tokens->by_name.count;
     tokens_free(&tokens);
     return none;
 }

@@ -194,7 +194,7 @@ static int check_file_is_private(struct access_file *f)
     return MUSTER_EINVAL;
 }
 
-int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, size_t why_size)
+int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size)
 {
     struct reader r = {.tokens = calloc(1, sizeof *r.tokens)};
     struct slice line;
@@ -205,7 +205,7 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
         error = MUSTER_ENOMEM;
     while (!error && access_file_next_line(&r.file, &line, &error))
         error = add_token_from_line(&r, line);
-    if (!error && r.file.text.len)
+    if (!error && r.tokens->by_name.count)
         error = access_file_check_final_newline(&r.file);
     access_file_wipe_and_free(&r.file);
     strmap_fini(&r.by_hash);
@@ -215,19 +215,6 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
         tokens_free(&r.tokens);
     *ret = r.tokens;
     return error;
-}
-
-int tokens_read_nonempty(const char *path, struct tokens **ret, char *why, size_t why_size)
-{
-    int error = tokens_read_allow_empty(path, ret, why, why_size);
-    if (error || (*ret)->by_name.count)
-        return error;
-    (void)snprintf(
-        why, why_size,
-        "%s: no tokens found; add one with `muster web token NAME --role ROLE --tokens %s`", path,
-        path);
-    tokens_free(ret);
-    return MUSTER_EINVAL;
 }
 
 /* Replaces the secret with the one in the directory, or stores it there. Errors only mean that
@@ -353,7 +340,7 @@ int tokens_load(const char *path, struct tokens **ret, char *why, size_t why_siz
 {
     uint8_t hash[TOKEN_HASH_BYTES];
     if (!token_from_environment())
-        return tokens_read_nonempty(path, ret, why, why_size);
+        return tokens_read(path, ret, why, why_size);
     struct slice text = blanks_trim(slice_str(token_from_environment()));
     if (!is_well_formed_token(text)) {
         (void)snprintf(
@@ -363,7 +350,7 @@ int tokens_load(const char *path, struct tokens **ret, char *why, size_t why_siz
         return MUSTER_EINVAL;
     }
     *ret = NULL;
-    int error = path ? tokens_read_allow_empty(path, ret, why, why_size) : 0;
+    int error = path ? tokens_read(path, ret, why, why_size) : 0;
     if (error || (path && tokens_find(*ret, text)))
         return error;
     token_hash(text, hash);

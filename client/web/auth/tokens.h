@@ -48,15 +48,10 @@ struct tokens {
 
 extern const char *const web_role_names[WEB_ROLE_COUNT];
 
-/* Reads a file with at least one token. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with
+/* Reads a file, which may have no tokens. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with
  * file, line and error in `why`. */
-int tokens_read_nonempty(const char *path, struct tokens **ret, char *why,
-                         size_t why_size) MUSTER_MUSTCHECK;
-/* Like tokens_read_nonempty(), but accepts a file without tokens. */
-int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why,
-                            size_t why_size) MUSTER_MUSTCHECK;
-/* Reads the file, and adds the token of TOKEN_VARIABLE. If that is set, the file may be empty, and
- * `path` may be NULL. */
+int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Reads the file, and adds the token of TOKEN_VARIABLE. If that is set, `path` may be NULL. */
 int tokens_load(const char *path, struct tokens **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Returns the value of TOKEN_VARIABLE, or NULL if it is unset or empty. */
 const char *token_from_environment(void);

@@ -63,6 +63,8 @@ static int build_content_with_token(const struct file_update *a, const struct to
     int error = file_read_all(a->fd, text);
     if (!error && text->len == 0)
         (void)buf_append(text, FILE_HEADER, strlen(FILE_HEADER));
+    else if (!error && text->data[text->len - 1] != '\n') /* only in a file without tokens */
+        (void)buf_append(text, "\n", 1);
     (void)buf_printf(text, "%s %s %s", token->name, web_role_names[token->role], hash);
     append_patterns(text, "", &token->queues);
     append_patterns(text, "schedule=", &token->schedules);
@@ -134,7 +136,7 @@ int tokens_append_to_file(const char *path, const struct token *token, char *why
     (void)snprintf(a.new_path, sizeof a.new_path, "%s.new", a.path);
     int error = open_and_lock(&a);
     if (!error)
-        error = tokens_read_allow_empty(a.path, &existing, why, why_size);
+        error = tokens_read(a.path, &existing, why, why_size);
     if (!error && strmap_get(&existing->by_name, slice_str(token->name))) {
         (void)snprintf(why, why_size,
                        "%s already has a token named %s; use another name, or remove the existing "

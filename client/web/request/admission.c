@@ -23,6 +23,17 @@ static uint64_t now_unix(void)
 
 /* ---- the tokens ---- */
 
+static int load_tokens(const char *path, struct tokens **ret, char *why, size_t why_size)
+{
+    int error = tokens_load(path, ret, why, why_size);
+    if (!error && !(*ret)->by_name.count)
+        log_line("warn",
+                 "%s has no tokens, so nobody has access; add one with `muster web token NAME "
+                 "--role ROLE --tokens %s`, and reload",
+                 path, path);
+    return error;
+}
+
 int admission_load_tokens(struct web *w, char *why, size_t why_size)
 {
     const struct options *o = &w->options;
@@ -31,7 +42,7 @@ int admission_load_tokens(struct web *w, char *why, size_t why_size)
                                      .base_path = o->base_path,
                                      .trusts_proxies = runs_under_dev()};
     if (!w->rules.open)
-        return tokens_load(o->tokens, &w->rules.tokens, why, why_size);
+        return load_tokens(o->tokens, &w->rules.tokens, why, why_size);
     char *dir = options_data_dir(o);
     int error = tokens_new_anonymous(dir, &w->rules.tokens);
     free(dir);
@@ -48,7 +59,7 @@ void admission_reload_tokens(struct web *w)
         log_line("info", "SIGHUP: nothing to reload because no tokens file is set");
         return;
     }
-    if (tokens_load(w->options.tokens, &newer, why, sizeof why)) {
+    if (load_tokens(w->options.tokens, &newer, why, sizeof why)) {
         log_line("error", "cannot reload the tokens (keeping the current ones): %s", why);
         return;
     }

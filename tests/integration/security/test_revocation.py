@@ -136,6 +136,20 @@ class Clients(Reload):
         self.assertDenied(old, "GET", ids=[job])
         self.assertEqual(new.jobs([job])[job]["state"], "ready")
 
+    def test_a_file_without_keys_admits_nobody(self):
+        ann = self.cluster.client(key=self.ann)
+        self.keys.write("# nobody")
+        self.keys.reload()
+        self.assertDenied(ann, "QUEUES")
+        check = self.cluster.start("check", [*self.cluster.broker_command(), "--only-check"])
+        self.assertEqual(check.wait(), 0)
+        self.assertIn("nobody can connect", check.log())
+        self.cluster.restart_broker()
+        self.assertEqual([line["level"] for line in self.keys.said("no keys")], ["warn"])
+        self.muster_soon("rejected this key", "queues", status=5,
+                         environment=self.ann.environment())
+        self.muster_soon("requires keys", "queues", status=4)
+
     def test_a_file_with_a_fault(self):
         """It is not used: the log names the line, and all is as before."""
         ann = self.cluster.client(key=self.ann)

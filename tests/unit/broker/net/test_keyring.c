@@ -107,7 +107,6 @@ static void faults_have_their_line(void **state)
     static const struct {
         const char *text, *said;
     } cases[] = {
-        {"# nobody\n", "the file contains no keys"},
         {"a client", ":1: a: the public key is missing"},
         {"\na", ":2: a: the role is missing"},
         {"a clint " KEY("a"),

@@ -67,7 +67,7 @@ static int set_up(void **state)
             return -1;
     }
     (void)close(fd);
-    int error = tokens_read_nonempty(path, &tokens, why, sizeof why);
+    int error = tokens_read(path, &tokens, why, sizeof why);
     (void)unlink(path);
     if (error)
         return -1;

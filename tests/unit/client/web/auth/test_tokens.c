@@ -48,7 +48,7 @@ static struct tokens *load_tokens_from_bytes(const void *bytes, size_t len)
     assert_int_equal(fwrite(bytes, 1, len, out), len);
     assert_int_equal(fclose(out), 0);
     why[0] = '\0';
-    int error = tokens_read_nonempty(path, &tokens, why, sizeof why);
+    int error = tokens_read(path, &tokens, why, sizeof why);
     assert_int_equal(error == 0, tokens != NULL);
     return tokens;
 }
@@ -117,8 +117,6 @@ static void errors_in_the_file_name_their_line(void **state)
     static const struct {
         const char *text, *said;
     } cases[] = {
-        {"", "no tokens found"},
-        {"# nobody\n", "no tokens found"},
         {"a\n", ":1: a: the role is missing"},
         {"\na read\n", ":2: a: the hash is missing"},
         {"a raed " HASH("a") "\n",
@@ -141,8 +139,8 @@ static void errors_in_the_file_name_their_line(void **state)
             fail_msg("not \"%s\": %s", cases[i].said, why);
     }
     struct tokens *tokens;
-    assert_int_equal(tokens_read_nonempty("/nowhere/tokens", &tokens, why, sizeof why), MUSTER_EIO);
-    assert_int_equal(tokens_read_nonempty(folder, &tokens, why, sizeof why), MUSTER_EINVAL);
+    assert_int_equal(tokens_read("/nowhere/tokens", &tokens, why, sizeof why), MUSTER_EIO);
+    assert_int_equal(tokens_read(folder, &tokens, why, sizeof why), MUSTER_EINVAL);
     assert_non_null(strstr(why, "is not a regular file"));
 }
 
@@ -161,7 +159,7 @@ static void a_bom_is_accepted_but_not_utf16_or_open_permissions(void **state)
     tokens = load_tokens_from_text("a read " HASH("a") "\n");
     tokens_free(&tokens);
     assert_int_equal(chmod(path, 0644), 0);
-    assert_int_equal(tokens_read_nonempty(path, &tokens, why, sizeof why), MUSTER_EINVAL);
+    assert_int_equal(tokens_read(path, &tokens, why, sizeof why), MUSTER_EINVAL);
     assert_non_null(strstr(why, "chmod 600"));
 }
 
@@ -217,7 +215,7 @@ static void tokens_are_added(void **state)
     assert_int_equal(add_token("b", "mail.*"), 0);
     assert_int_equal(add_token("a", NULL), MUSTER_EINUSE);
     assert_non_null(strstr(why, "already has a token named a"));
-    assert_int_equal(tokens_read_nonempty(path, &tokens, why, sizeof why), 0);
+    assert_int_equal(tokens_read(path, &tokens, why, sizeof why), 0);
     assert_int_equal(tokens->by_name.count, 2);
     assert_true(access_covers(&token_named(tokens, "b")->queues, slice_str("mail.x")));
     assert_false(access_covers(&token_named(tokens, "b")->schedules, slice_str("x")));
@@ -246,7 +244,7 @@ static void concurrent_additions_are_all_kept(void **state)
         assert_true(wait(&status) > 0);
         assert_int_equal(status, 0);
     }
-    assert_int_equal(tokens_read_nonempty(path, &tokens, why, sizeof why), 0);
+    assert_int_equal(tokens_read(path, &tokens, why, sizeof why), 0);
     assert_int_equal(tokens->by_name.count, 16);
     tokens_free(&tokens);
 }
