@@ -72,6 +72,21 @@ bool brokers_is_recently_unready(muster_client_t *handle, size_t index)
     return unready_since_ms && clock_ms() < unready_since_ms + UNREADY_MS;
 }
 
+bool brokers_reject_key(muster_client_t *handle)
+{
+    struct client *c;
+    bool rejected = false, served = false;
+    if (client_enter(handle, &c))
+        return false;
+    for (const struct route *r = c->routes; r < c->routes + c->route_count; r++) {
+        rejected =
+            rejected || r->key_revoked || r->trouble == CONN_DENIED || r->failed == MUSTER_EDENIED;
+        served = served || (r->connected && !r->key_revoked);
+    }
+    client_unlock(c);
+    return rejected && !served;
+}
+
 int brokers_ask_one(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
                     muster_reply_t **ret_reply)
 {

@@ -197,9 +197,23 @@ static int silence(const struct client *c, const struct call *call)
         r = &c->routes[call->where];
     if (r ? r->connected : call->to == TO_ANY && client_connected(c))
         return MUSTER_ETIMEOUT;
-    if (!r)
-        return client_absence(c);
-    return r->absent ? r->absent : MUSTER_ENOBROKER;
+    return r ? route_absence(r) : client_absence(c);
+}
+
+/* Whether the call will get no answer because of a key. A proxy in front of a broker that restarts
+ * makes handshakes fail too, so that counts only if the broker has never answered. Call with the
+ * lock held. */
+static bool is_locked_out(const struct client *c, const struct call *call)
+{
+    if (clock_ms() < c->made_ms + CLIENT_TIMEOUT_MS) /* as long as other requests keep trying */
+        return false;
+    for (const struct route *r = c->routes; r < c->routes + c->route_count; r++) {
+        bool may_be_asked = call->taken ? r == call->taken : !r->welcomed;
+        if (may_be_asked &&
+            (r->trouble == CONN_DENIED || (r->trouble == CONN_HANDSHAKE && !r->welcomed)))
+            return true;
+    }
+    return false;
 }
 
 int call_collect(struct client *c, struct call *call, struct deadline deadline,
@@ -208,8 +222,9 @@ int call_collect(struct client *c, struct call *call, struct deadline deadline,
     int error;
     *ret_reply = NULL;
     client_lock(c);
-    while (call->state == CALL_WAITING && (client_wait_until(c, deadline.until_ms) ||
-                                           deadline_extend(&deadline, call->progress_ms)))
+    while (
+        call->state == CALL_WAITING && !(deadline.ends_if_locked_out && is_locked_out(c, call)) &&
+        (client_wait_until(c, deadline.until_ms) || deadline_extend(&deadline, call->progress_ms)))
         ;
     if (call->state == CALL_WAITING) {
         error = c->failed ? c->failed : silence(c, call);

@@ -140,8 +140,8 @@ bool client_connected(const struct client *c)
 int client_absence(const struct client *c)
 {
     for (size_t i = 0; i < c->route_count; i++)
-        if (c->routes[i].absent)
-            return c->routes[i].absent;
+        if (route_absence(&c->routes[i]) != MUSTER_ENOBROKER)
+            return route_absence(&c->routes[i]);
     return MUSTER_ENOBROKER;
 }
 

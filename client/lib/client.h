@@ -81,15 +81,16 @@ struct route {
     struct muster_broker_info broker;
     uint64_t capabilities; /* from its last WELCOME */
     bool welcomed, connected;
-    bool reached;           /* it has accepted a connection at some time */
-    bool has_other_address; /* its endpoint has several addresses, as that of a pair does */
-    bool left_out;          /* a question went only to the others, since it was not connected */
-    bool unready;           /* the broker answers, but accepts no clients now */
-    uint64_t unready_ms;    /* when it last said so; 0: not since its last WELCOME */
-    int failed;             /* the broker refuses this client */
-    int absent;             /* why the handshake fails: MUSTER_EDENIED, MUSTER_EHANDSHAKE; or 0 */
-    char why[512];          /* for people: why it is not connected or puts submits off, or "" */
-    struct outbox keyed;    /* with several brokers: jobs whose keys belong to this one */
+    bool reached;              /* it has accepted a connection at some time */
+    bool has_other_address;    /* its endpoint has several addresses, as that of a pair does */
+    bool left_out;             /* a question went only to the others, since it was not connected */
+    bool unready;              /* the broker answers, but accepts no clients now */
+    uint64_t unready_ms;       /* when it last said so; 0: not since its last WELCOME */
+    int failed;                /* the broker refuses this client */
+    bool key_revoked;          /* the broker denies every message on this connection */
+    enum conn_trouble trouble; /* why it is not connected */
+    char why[512];             /* for people: why it is not connected or puts submits off, or "" */
+    struct outbox keyed;       /* with several brokers: jobs whose keys belong to this one */
     uint64_t submit_progress_ms; /* when its oldest unanswered SUBMIT last made progress */
     uint64_t arriving_ms;        /* when part of a message last arrived */
     /* only for the thread */
@@ -211,6 +212,8 @@ bool client_connected(const struct client *c);
 /* Returns why none does: MUSTER_ENOBROKER, MUSTER_EDENIED (it refuses this key) or
  * MUSTER_EHANDSHAKE. Call with the lock held. */
 int client_absence(const struct client *c);
+/* The same for one route. */
+int route_absence(const struct route *r);
 /* Returns the route to the lowest shard, which has all groups; or one that has never answered, if
  * it may lead to a lower one. Call with the lock held. */
 struct route *client_lowest_route(const struct client *c);

@@ -216,6 +216,7 @@ static void on_welcome(struct client_core *c, const struct msg *m, uint64_t now_
     if (c->phase != CLIENT_GREETING || w->hello != c->hello_number)
         return;
     c->phase = CLIENT_SERVING;
+    c->key_revoked = false;
     c->greet_ms = CLIENT_GREET_MS;
     c->retry_ms = CLIENT_RETRY_MS;
     c->heartbeat_ms = CLIENT_HEARTBEAT_MS; /* at least this often; silence has its own limit */
@@ -342,8 +343,10 @@ static void on_error(struct client_core *c, const struct msg *m, uint64_t now_ms
         return;
     }
     if (m->request == 0) {
-        if (error == MUSTER_EDENIED) /* for a heartbeat: the key was revoked */
+        if (error == MUSTER_EDENIED) { /* for a heartbeat */
+            c->key_revoked = true;
             requeue_requests(c);
+        }
         return;
     }
     LIST_FOREACH (it, &c->submits) {
@@ -558,7 +561,8 @@ static bool next_serving(struct client_core *c, uint64_t now_ms, struct client_a
         return true;
     if (c->unsent_requests && next_request(c, now_ms, ret))
         return true;
-    if (outstanding(c) && now_ms >= c->beat_at_ms) {
+    if (c->beat_due || (outstanding(c) && now_ms >= c->beat_at_ms)) {
+        c->beat_due = false;
         c->beat_at_ms = now_ms + c->heartbeat_ms;
         c->unanswered.heartbeats_sent++;
         return next_message(ret, MSG_HEARTBEAT);

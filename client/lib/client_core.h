@@ -100,10 +100,11 @@ struct client_action {
 struct client_core {
     struct client_identity who;
     enum client_phase phase;
-    int error; /* FAILED: why */
+    int error;        /* FAILED: why */
+    bool key_revoked; /* the broker has denied a heartbeat since its last WELCOME */
     struct rng rng;
 
-    bool connect_due, hello_due, done_ack_due, goodbye_due;
+    bool connect_due, hello_due, beat_due, done_ack_due, goodbye_due;
     uint64_t hello_number;  /* of the last HELLO */
     uint64_t connect_at_ms; /* OFFLINE: when to try again */
     uint64_t retry_ms;      /* maximum delay after the next failure */

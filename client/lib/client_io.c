@@ -211,6 +211,7 @@ static void show_routes(struct client *c)
         if (c->stop && r->core.phase != CLIENT_CLOSED)
             client_core_close(&r->core);
         r->connected = r->core.phase == CLIENT_SERVING;
+        r->key_revoked = r->connected && r->core.key_revoked;
         r->reached = r->core.hello_number > 0;
         if (r->core.phase == CLIENT_FAILED)
             r->failed = r->core.error;

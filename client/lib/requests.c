@@ -182,6 +182,7 @@ int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t co
         struct deadline answer_by = {
             .until_ms = left_ms > UINT64_MAX / 4 ? UINT64_MAX : client_until(left_ms + grace_ms),
             .extend_until_ms = deadline.extend_until_ms,
+            .ends_if_locked_out = deadline.ends_if_locked_out,
         };
         int error = wait_once(client, ids, count, preview, left_ms, answer_by, &reply);
         if (!reply && error == MUSTER_ETIMEOUT && last) {

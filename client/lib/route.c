@@ -120,15 +120,22 @@ static void show_trouble(struct route *r)
 {
     const struct conn *c = &r->conn;
     client_lock(r->client);
-    r->absent = c->trouble == CONN_DENIED      ? MUSTER_EDENIED
-                : c->trouble == CONN_HANDSHAKE ? MUSTER_EHANDSHAKE
-                                               : 0;
+    r->trouble = c->trouble;
     if (c->trouble)
         r->put_off[0] = '\0'; /* that was before */
     r->has_other_address = c->addresses.count > 1;
     r->unready = r->put_off[0] != '\0';
     (void)snprintf(r->why, sizeof r->why, "%s", c->trouble ? c->why : r->put_off);
+    if (c->trouble >= CONN_HANDSHAKE)
+        client_changed(r->client);
     client_unlock(r->client);
+}
+
+int route_absence(const struct route *r)
+{
+    if (r->trouble == CONN_DENIED)
+        return MUSTER_EDENIED;
+    return r->trouble >= CONN_SILENT ? MUSTER_EHANDSHAKE : MUSTER_ENOBROKER;
 }
 
 static void on_deferred(struct route *r, const struct client_action *a)
@@ -262,6 +269,16 @@ static void finish_call(struct route *r, struct call *call, int error, const str
         call_free(call);
 }
 
+/* A denial may concern one request, or the whole key. The answer to a heartbeat says which. */
+static void on_replied(struct route *r, const struct client_action *a)
+{
+    const struct msg *m = a->received;
+    struct slice code = m->type == MSG_ERROR ? m->error.code : m->reply.code;
+    if (slice_is(code, err_code(MUSTER_EDENIED)) && !r->core.key_revoked)
+        r->core.beat_due = true;
+    finish_call(r, call_of(a->request), 0, m);
+}
+
 /* A STEP or SIGNAL whose value is too large gets an answer like the broker's, with the sizes. */
 static void on_dropped(struct route *r, const struct client_action *a)
 {
@@ -317,7 +334,7 @@ static void apply(struct route *r, const struct client_action *a, uint64_t now_m
         on_ended(r, a);
         break;
     case CLIENT_DO_REPLIED:
-        finish_call(r, call_of(a->request), 0, a->received);
+        on_replied(r, a);
         break;
     case CLIENT_DO_DROPPED:
         on_dropped(r, a);

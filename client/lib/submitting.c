@@ -323,7 +323,7 @@ static int late_error(const struct client *c, const struct new_job *job)
     if (c->stop)
         return MUSTER_ECLOSED;
     if (owner && !owner->connected)
-        return owner->absent ? owner->absent : MUSTER_ENOBROKER;
+        return route_absence(owner);
     if (!client_connected(c))
         return client_absence(c);
     return c->putting_off ? c->putting_off : MUSTER_ETIMEOUT;

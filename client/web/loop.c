@@ -18,6 +18,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/notify.h"
+#include "proto/settings/setting_name.h"
 
 #define HURRY_MS        10
 #define END_MS          10000 /* for open requests, after SIGTERM */
@@ -117,11 +118,23 @@ static void start_deadline_polling(struct web *w, uint64_t until_ms)
         w->hurry_ms = until_ms;
 }
 
+static void log_newly_rejected_key(struct web *w)
+{
+    bool rejected = brokers_reject_key(w->client);
+    if (rejected && !w->key_rejected)
+        log_line("error",
+                 "the broker rejected this server's key; if you have replaced the key, restart %s "
+                 "to load the new one; otherwise, add it to the keys file and reload the broker",
+                 flag_or_key("muster web", "muster"));
+    w->key_rejected = rejected;
+}
+
 static void housekeeping_tick(struct web *w, uint64_t now_ms)
 {
     const char *warning = brokers_shard_order_warning_once(w->client, 0);
     if (warning)
         log_line("warn", "%s", warning);
+    log_newly_rejected_key(w);
     notify_alive(now_ms);
     submit_queue_retry(w); /* a broker may be available again */
     pending_expire_overdue(w, now_ms);

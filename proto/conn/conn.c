@@ -285,7 +285,7 @@ static enum conn_event on_handshake(struct conn *c, enum handshake what, uint64_
 static enum conn_event on_attempt_timeout(struct conn *c, uint64_t now)
 {
     if (c->reached)
-        record_error(c, CONN_HANDSHAKE, "connected, but received no response");
+        record_error(c, CONN_SILENT, "connected, but received no response");
     else
         record_error(c, CONN_UNREACHABLE, "no response");
     return try_next_key_or_address(c, false, now);

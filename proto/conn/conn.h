@@ -31,6 +31,7 @@ enum conn_trouble {
     CONN_BROKEN,      /* the connection was lost */
     CONN_DNS_FAILED,  /* the host name is unknown, or no name server answers */
     CONN_UNREACHABLE, /* nobody answers */
+    CONN_SILENT,      /* somebody accepts the connection, but says nothing */
     CONN_HANDSHAKE,   /* somebody answers, with other keys */
     CONN_DENIED       /* the broker answers, and refuses this key */
 };

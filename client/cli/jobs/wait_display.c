@@ -279,7 +279,8 @@ void wait_display_show_polled_jobs(struct wait_display *w, const muster_reply_t 
 static int poll_jobs(struct wait_display *w, const uint64_t *ids, size_t count, uint64_t poll_ms,
                      uint64_t until_ms, muster_reply_t **ret_reply)
 {
-    struct deadline deadline = {.until_ms = poll_ms, .extend_until_ms = until_ms};
+    struct deadline deadline = {
+        .until_ms = poll_ms, .extend_until_ms = until_ms, .ends_if_locked_out = true};
     uint64_t most_grace_ms = until_ms > poll_ms ? until_ms - poll_ms : 0;
     uint64_t grace_ms = max_u64(min_u64(w->grace_ms, most_grace_ms), CLIENT_WAIT_GRACE_MS);
     int error =
@@ -310,9 +311,10 @@ int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t 
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < timeout_ms ? passed_ms : timeout_ms;
     }
-    int error = client_wait_for_jobs(w->cli->client, ids, count, w->preview,
-                                     client_deadline(timeout_ms - passed_ms), CLIENT_WAIT_GRACE_MS,
-                                     ret_reply);
+    struct deadline deadline = client_deadline(timeout_ms - passed_ms);
+    deadline.ends_if_locked_out = true;
+    int error = client_wait_for_jobs(w->cli->client, ids, count, w->preview, deadline,
+                                     CLIENT_WAIT_GRACE_MS, ret_reply);
     progress_clear(&w->line);
     w->ended += error ? 0 : count;
     return error;

@@ -12,6 +12,7 @@
 struct deadline {
     uint64_t until_ms;
     uint64_t extend_until_ms; /* progress may move until_ms up to here; 0: it is fixed */
+    bool ends_if_locked_out;  /* stop waiting if the broker does not accept the key */
 };
 
 /* Moves the deadline to CLIENT_TIMEOUT_MS after the last progress (0: none), as far as allowed.

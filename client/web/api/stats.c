@@ -1,4 +1,5 @@
 /* stats.c: the state of the broker and of this server. */
+#include "client/lib/brokers_status.h"
 #include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
 #include "client/web/http/params.h"
@@ -22,7 +23,9 @@ void web_readyz(struct request *r)
 {
     struct muster_client_status status;
     int error = muster_client_status(r->web->client, &status);
-    if (!error && status.connected)
+    if (brokers_reject_key(r->web->client))
+        answer_problem(r, MUSTER_ENOBROKER, "the broker rejected this server's key");
+    else if (!error && status.connected)
         http_answer_without_copy(r, 200, "application/json", slice_str("{\"ready\":true}\n"));
     else
         answer_broker_error(r, error ? error : MUSTER_ENOBROKER, NULL, "");
