@@ -2,6 +2,11 @@ pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 # cmocka 2 deprecates assert_in_range(), but cmocka 1 lacks its replacements. 2.0.1 misspells the switch.
 target_compile_definitions(PkgConfig::CMOCKA INTERFACE CMOCKA_DISABLE_DEPRECATION_WARNINGS
                                                        CMOCKA_DISABLE_DEPRECTATION_WARNINGS)
+# cmocka 2 has a macro stop(). Defining it for cmocka 1 too makes a function of that name fail with either version.
+# Its other new macros are unlikely names, such as assert_uint_equal and will_return_int.
+if(CMOCKA_VERSION VERSION_LESS 2)
+  target_compile_options(PkgConfig::CMOCKA INTERFACE "-Dstop()=stop_is_a_macro_in_cmocka_2()")
+endif()
 # Prefer the distribution's Python: python3-zmq and python3-msgpack are installed for it.
 find_program(MUSTER_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
 find_program(MUSTER_PYTHON python3 REQUIRED)

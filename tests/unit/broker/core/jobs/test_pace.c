@@ -85,7 +85,7 @@ static int start(void **unused)
     return 0;
 }
 
-static int stop(void **unused)
+static int tear_down(void **unused)
 {
     (void)unused;
     crowd_stop(&crowd);
@@ -169,12 +169,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
-            submits_wait_briefly_on_a_cloud_volume_even_after_a_quick_burst, start, stop),
-        cmocka_unit_test_setup_teardown(one_slow_commit_is_not_taken_for_slow_syncs, start, stop),
-        cmocka_unit_test_setup_teardown(due_jobs_get_their_share_beside_bulk_submits, start, stop),
-        cmocka_unit_test_setup_teardown(slow_syncs_get_large_commits, start, stop),
-        cmocka_unit_test_setup_teardown(a_hundred_jobs_become_ready_together, start, stop),
-        cmocka_unit_test_setup_teardown(jitter_is_shared_only_in_a_mass_failure, start, stop),
+            submits_wait_briefly_on_a_cloud_volume_even_after_a_quick_burst, start, tear_down),
+        cmocka_unit_test_setup_teardown(one_slow_commit_is_not_taken_for_slow_syncs, start,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(due_jobs_get_their_share_beside_bulk_submits, start,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(slow_syncs_get_large_commits, start, tear_down),
+        cmocka_unit_test_setup_teardown(a_hundred_jobs_become_ready_together, start, tear_down),
+        cmocka_unit_test_setup_teardown(jitter_is_shared_only_in_a_mass_failure, start, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
