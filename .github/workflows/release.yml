@@ -20,6 +20,8 @@ jobs:
     container: debian:12
     timeout-minutes: 90
     steps:
+      # This hook empties apt's cache after every update and install, even while another install needs the packages.
+      - run: rm -f /etc/apt/apt.conf.d/docker-clean
       - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7

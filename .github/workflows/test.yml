@@ -31,9 +31,11 @@ jobs:
       # The image is Debian 12 with Node.js 20. The tests need a first process that reaps orphans, and the right to make
       # namespaces. They share ports and folders with a Docker engine, so the full run starts its own, which rules out
       # a job container: that would get the runner's engine.
+      # The hook docker-clean empties apt's cache after every update and install, even while another install needs the packages.
       - run: |
           docker run --init --privileged --cgroupns=host --shm-size=1g --env LANG=C.UTF-8 \
             --volume /var/lib/docker --volume "$PWD:/muster" --workdir /muster \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
             --volume "$(command -v kubectl):/usr/local/bin/kubectl:ro" \
-            node:20-bookworm sh -c "git config --system --add safe.directory /muster && .ci/run $SUITE"
+            node:20-bookworm sh -c "rm -f /etc/apt/apt.conf.d/docker-clean &&
+              git config --system --add safe.directory /muster && .ci/run $SUITE"
