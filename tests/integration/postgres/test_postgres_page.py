@@ -9,6 +9,7 @@ from test_pair import PairCase
 
 from lib.main import main
 from lib.pages import COMMAND, matches_page
+from lib.postgres import BINARIES
 from lib.programs import bin_folder, wait_for
 
 DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
@@ -36,10 +37,14 @@ class Page(PairCase):
             self.assertTrue(matches_page(expected, done.stdout), done.stdout)
 
     def test_sql(self):
-        """The test server already has a role called muster, so the page's role is renamed."""
+        """The test server already has a role called muster, so the page's role is renamed. The
+        administrator is not a superuser, as on a managed service."""
         [create] = [text for text in self.code_blocks("") if "CREATE ROLE" in text]
-        for line in create.replace("muster", self.database + "_page").splitlines():
-            self.sql(line)
+        self.assertNotRegex(create, "(?i)CURRENT_(USER|ROLE)|SESSION_USER")  # can crash Supabase
+        self.sql("CREATE ROLE postgres LOGIN CREATEROLE CREATEDB")
+        subprocess.run([f"{BINARIES}/psql", "-Xq", "-v", "ON_ERROR_STOP=1",
+                        self.postgres.address + "&user=postgres"], check=True, text=True,
+                       input=create.replace("muster", self.database + "_page"))
         self.sql("CREATE TABLE orders (id int, address text);"
                  "CREATE ROLE application; CREATE ROLE analyst")
         for block in self.code_blocks("sql"):
