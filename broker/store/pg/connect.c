@@ -316,6 +316,8 @@ static int open_session(struct db *db)
         error = db_set_application_name(db, db->name);
     if (error)
         db_close(db);
+    else
+        db->sessions++;
     return error;
 }
 

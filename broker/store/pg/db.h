@@ -30,10 +30,11 @@ struct db {
     struct serving *serving;
     enum serving_part part;
     const char *address;
-    char name[DB_NAME_BYTES]; /* the connection's name in pg_stat_activity */
-    _Atomic uint64_t pid;     /* of the server process; a pooler makes up PQbackendPID() */
-    bool unreplicated;        /* the current statement has committed without its replica */
-    atomic_bool abandoned;    /* set by any thread: statements fail until db_reopen() */
+    char name[DB_NAME_BYTES];  /* the connection's name in pg_stat_activity */
+    _Atomic uint64_t pid;      /* of the server process; a pooler makes up PQbackendPID() */
+    _Atomic uint64_t sessions; /* how many have been opened */
+    bool unreplicated;         /* the current statement has committed without its replica */
+    atomic_bool abandoned;     /* set by any thread: statements fail until db_reopen() */
     char error[256];
 };
 

@@ -6,7 +6,7 @@
 
 #define PAGE_BYTES 8192 /* holds one row of the filler */
 
-static int read_reserve_size(struct db *db, uint64_t *ret)
+int disk_reserve_read_size(struct db *db, uint64_t *ret)
 {
     return db_query_numbers(db, ret, 1, "SELECT pg_relation_size('muster.reserve')");
 }
@@ -14,18 +14,18 @@ static int read_reserve_size(struct db *db, uint64_t *ret)
 bool disk_reserve_release(struct db *db)
 {
     uint64_t before, after;
-    if (read_reserve_size(db, &before) || !before)
+    if (disk_reserve_read_size(db, &before) || !before)
         return false;
     int error = db_run_script(db, "VACUUM (TRUNCATE TRUE) muster.reserve");
     if (error)
         error = db_run_script(db, "TRUNCATE muster.reserve");
-    return !error && read_reserve_size(db, &after) == 0 && after < before;
+    return !error && disk_reserve_read_size(db, &after) == 0 && after < before;
 }
 
 int disk_reserve_fill(struct db *db, uint64_t bytes)
 {
     uint64_t size;
-    int error = read_reserve_size(db, &size);
+    int error = disk_reserve_read_size(db, &size);
     if (error || size >= bytes)
         return error;
     unsigned long long pages = (bytes - size + PAGE_BYTES - 1) / PAGE_BYTES;

@@ -5,6 +5,7 @@
 
 #include "broker/store/pg/db.h"
 
+int disk_reserve_read_size(struct db *db, uint64_t *ret) MUSTER_MUSTCHECK;
 /* Grows the table to at least `bytes`. Returns MUSTER_ENOSPACE if the disk has no room for that. */
 int disk_reserve_fill(struct db *db, uint64_t bytes) MUSTER_MUSTCHECK;
 /* Gives the reserved space back to the filesystem. Returns false if nothing was freed. */

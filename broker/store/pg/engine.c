@@ -120,9 +120,8 @@ static int pg_measure_room(struct engine *e, uint64_t need, struct room *ret)
 
 static bool release_reserve(struct pg_engine *p)
 {
-    if (p->snapshots.reserve != RESERVE_FILLED)
+    if (!snapshots_leave_filled_state(&p->snapshots, RESERVE_RELEASING))
         return false;
-    p->snapshots.reserve = RESERVE_RELEASING;
     bool released = disk_reserve_release(&p->log.db);
     p->snapshots.reserve = RESERVE_RELEASED;
     return released;
@@ -245,6 +244,7 @@ static int begin_snapshots(struct pg_engine *p, const struct pg_options *options
     p->snapshots.shard = options->shard;
     p->snapshots.least = options->snapshot_bytes ? options->snapshot_bytes : SNAPSHOT_BYTES;
     p->snapshots.copy = &p->copy;
+    p->snapshots.beat_sessions = &p->beat.db.sessions;
     p->snapshots.reserve_bytes = p->copy.options.disk_reserve;
     p->snapshots.stop_fd = p->stop_fd;
     return set_error(&p->recorder.base, snapshots_start(&p->snapshots), "cannot start a thread");

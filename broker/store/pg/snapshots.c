@@ -165,6 +165,25 @@ static int connect_and_read_sizes(struct snapshots *s)
     return error;
 }
 
+/* PostgreSQL empties an unlogged table after a crash or a promotion. */
+static int check_for_lost_reserve(struct snapshots *s)
+{
+    if (s->reserve != RESERVE_FILLED)
+        return 0;
+    uint64_t size;
+    int error = disk_reserve_read_size(&s->db, &size);
+    if (!error && size < s->reserve_bytes)
+        (void)snapshots_leave_filled_state(s, RESERVE_LOST);
+    return error;
+}
+
+static int reconnect(struct snapshots *s)
+{
+    db_close(&s->db);
+    int error = connect_and_read_sizes(s);
+    return error ? error : check_for_lost_reserve(s);
+}
+
 /* An attempt to refill briefly takes the disk's last free space from other programs, so it is made
  * rarely. */
 static int refill_reserve(struct snapshots *s)
@@ -175,18 +194,24 @@ static int refill_reserve(struct snapshots *s)
     s->refill_ms = clock_ms() + REFILL_MS;
     if (!error)
         s->reserve = RESERVE_FILLED;
+    else if (error == MUSTER_ENOSPACE && s->reserve == RESERVE_LOST)
+        s->reserve = RESERVE_RELEASED; /* running jobs need the space that is left */
     return error == MUSTER_ENOSPACE ? 0 : error;
 }
 
-/* Returns when the thread has to stop, or the copy is damaged. */
+/* Returns when the thread has to stop, or the copy is damaged.
+ *
+ * This thread's connection is mostly idle, so it learns of an outage from the heartbeat. If it
+ * polled the database, a server that does not answer could hold up the broker's shutdown. */
 static int run_snapshot_loop(struct snapshots *s)
 {
+    uint64_t beat_sessions = *s->beat_sessions;
     int error = connect_and_read_sizes(s);
     s->refill_ms = clock_ms() + REFILL_MS;
     while (error != MUSTER_EDAMAGED && !wait_for_stop(s, error ? RETRY_MS : POLL_MS)) {
-        if (error) {
-            db_close(&s->db);
-            error = connect_and_read_sizes(s);
+        if (error || beat_sessions != *s->beat_sessions) {
+            beat_sessions = *s->beat_sessions;
+            error = reconnect(s);
         }
         if (!error && s->log_bytes > s->least && s->log_bytes > 2 * s->last_bytes)
             error = snapshot_local_copy(s);

@@ -11,15 +11,22 @@
 
 /* The state of the disk reserve. While one thread fills or releases the reserve, the other must not
  * touch it, because their locks would conflict. */
-enum reserve { RESERVE_UNCHECKED, RESERVE_FILLED, RESERVE_RELEASING, RESERVE_RELEASED };
+enum reserve {
+    RESERVE_UNCHECKED,
+    RESERVE_FILLED,
+    RESERVE_LOST, /* it was filled, but PostgreSQL has emptied it */
+    RESERVE_RELEASING,
+    RESERVE_RELEASED
+};
 
 struct snapshots {
     const char *address, *name; /* of its connection */
     uint32_t shard;
     uint64_t least; /* minimum bytes of log between two snapshots; more after a large one */
-    struct local_copy *copy;    /* written by another thread */
-    int stop_fd;                /* becomes readable when the thread has to stop */
-    _Atomic uint64_t log_bytes; /* since the last snapshot; increased by each commit */
+    struct local_copy *copy;               /* written by another thread */
+    int stop_fd;                           /* becomes readable when the thread has to stop */
+    _Atomic uint64_t log_bytes;            /* since the last snapshot; increased by each commit */
+    const _Atomic uint64_t *beat_sessions; /* increases when the heartbeat has reconnected */
     uint64_t reserve_bytes;
     _Atomic enum reserve reserve; /* only the committing thread releases a filled reserve */
     atomic_bool damaged;          /* the copy is damaged, so the broker has to stop */
@@ -31,6 +38,13 @@ struct snapshots {
     uint64_t last_bytes; /* size of the last snapshot */
     uint64_t refill_ms;  /* earliest time for filling the reserve */
 };
+
+/* Returns false if the reserve was not filled. Both threads may try this at the same time. */
+static inline bool snapshots_leave_filled_state(struct snapshots *s, enum reserve next)
+{
+    enum reserve filled = RESERVE_FILLED;
+    return atomic_compare_exchange_strong(&s->reserve, &filled, next);
+}
 
 int snapshots_start(struct snapshots *s) MUSTER_MUSTCHECK;
 /* Call after stop_fd has become readable. */

@@ -3,9 +3,11 @@ a disk."""
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import tempfile
 
+from test_postgres_reserve import RESERVE, ReserveCase
 from test_postgres import Shared
 from broker import test_small_disk
 from broker.test_small_disk import enter, hog, mount_image
@@ -14,7 +16,6 @@ from lib.main import main
 from lib.postgres import Postgres
 from lib.programs import wait_for
 
-RESERVE = 8 << 20
 RESULT = b"\xc5\x1f\x40" + bytes(8000)
 
 
@@ -36,9 +37,7 @@ class Elsewhere(Postgres):
         shutil.rmtree(self.wal, ignore_errors=True)
 
 
-class Full(Shared):
-    settings = {"disk-reserve": RESERVE}
-
+class Full(ReserveCase):
     @classmethod
     def setUpClass(cls):
         cls.disk = pathlib.Path(tempfile.mkdtemp(prefix="muster-disk-"))
@@ -54,20 +53,13 @@ class Full(Shared):
         cls.disk.with_suffix(".img").unlink()
         cls.disk.rmdir()
 
-    def size_of_reserve_table(self):
-        return int(self.postgres.sql("SELECT pg_relation_size('muster.reserve')", self.database))
-
     def test_jobs_end(self):
         """On a full disk, jobs can still end, thanks to the reserve. New jobs are refused until
         there is space again."""
         self.cluster.start_broker(lease="60s")
         client = self.cluster.client()
         client.submit("work", [b"\xc0"] * 500)
-        # A VACUUM marks the end of filling the reserve. If the disk became full earlier, the broker
-        # would give the reserve back.
-        vacuums = "SELECT pg_stat_get_vacuum_count('muster.reserve'::regclass)"
-        wait_for(lambda: int(self.postgres.sql(vacuums, self.database)), "the reserve")
-        self.assertGreaterEqual(self.size_of_reserve_table(), RESERVE)
+        self.wait_reserve_filled()  # If the disk became full earlier, it would be given back.
         taken = hog(self.disk)
         self.assertEqual(client.submit("work", [b"\xc0"] * 500).symbol, "BUSY")
         worker = self.cluster.raw_worker(credit=2000)
@@ -79,6 +71,23 @@ class Full(Shared):
             worker.expect("RESULTS_ACK", timeout=20)
         self.assertEqual(self.size_of_reserve_table(), 0)
         self.assertEqual(client.submit("work").reason, "disk_reserve")
+        taken.unlink()
+        wait_for(lambda: isinstance(client.submit("work"), list), "room for new jobs")
+        self.assertGreaterEqual(self.size_of_reserve_table(), RESERVE)
+
+    def test_no_room_for_the_reserve_after_a_crash(self):
+        """A new job would fit, but the space that is left belongs to running jobs."""
+        broker = self.cluster.start_broker()
+        self.wait_reserve_filled()
+        broker.signal(signal.SIGSTOP)
+        self.postgres.stop()
+        self.postgres.start()
+        taken = hog(self.disk)
+        os.truncate(taken, taken.stat().st_size - RESERVE // 2)
+        broker.signal(signal.SIGCONT)
+        client = self.cluster.client()
+        wait_for(lambda: getattr(client.submit("work"), "reason", "") == "disk_reserve",
+                 "a refusal")
         taken.unlink()
         wait_for(lambda: isinstance(client.submit("work"), list), "room for new jobs")
         self.assertGreaterEqual(self.size_of_reserve_table(), RESERVE)
