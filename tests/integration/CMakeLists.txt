@@ -22,7 +22,7 @@ set(page_tests web_browser web_lost web_page_large web_page_steps web_pictures w
                web_search web_views)
 
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
-foreach(release FIRST SECOND THIRD FOURTH FIFTH SIXTH)
+foreach(release FIRST SECOND THIRD FOURTH FIFTH SIXTH SEVENTH)
   add_test(NAME build_release.${release}
            COMMAND ${MUSTER_PYTHON} -B -m lib.released ${release}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
@@ -57,7 +57,7 @@ function(muster_integration_test test name)
     set_tests_properties(${test} PROPERTIES COST 50)
   endif()
   file(STRINGS test_${file}.py imported REGEX "^from lib.released import ")
-  string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH|FIFTH|SIXTH" releases "${imported}")
+  string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH|FIFTH|SIXTH|SEVENTH" releases "${imported}")
   list(TRANSFORM releases PREPEND release_)
   set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED "${releases}")
   muster_test_threads(${test})

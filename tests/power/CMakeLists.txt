@@ -14,11 +14,11 @@ endfunction()
 muster_power_cuts(cuts --cuts 110 first-start steady growth full-log backup restore compaction
                   recovery kill crash-compaction history)
 # Skipped if the repository's history lacks the releases.
-muster_power_cuts(upgrades --cuts 16 upgrade-10-sixth)
-set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED release_SIXTH)
-muster_power_cuts(older_upgrades --cuts 56 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6
-                  upgrade-9 upgrade-10)
+muster_power_cuts(upgrades --cuts 16 upgrade-10-seventh)
+set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED release_SEVENTH)
+muster_power_cuts(older_upgrades --cuts 64 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6
+                  upgrade-9 upgrade-10 upgrade-10-sixth)
 set_tests_properties(power.older_upgrades PROPERTIES FIXTURES_REQUIRED
-                     "release_FIRST;release_SECOND;release_THIRD;release_FOURTH;release_FIFTH")
+                     "release_FIRST;release_SECOND;release_THIRD;release_FOURTH;release_FIFTH;release_SIXTH")
 muster_power_cuts(dropped_syncs --drop-syncs first-start backup restore compaction)
 muster_nightly(power.dropped_syncs) # slow, and it tests the tests

@@ -8,7 +8,8 @@ import msgpack
 
 from lib.cluster import Case
 from lib.main import main
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, Mixed, skip_unless_selected
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, SEVENTH, SIXTH, THIRD
+from lib.released import Mixed, skip_unless_selected
 from lib.web import WebCase
 
 NEW, DUPLICATE, CONFLICT = range(3)
@@ -159,7 +160,7 @@ class Releases(Case):
 
     def test_keys_match_after_an_upgrade_and_a_downgrade(self):
         args, other = {"to": "Ada", "order": 7.0}, {"to": "Ada", "order": 8}
-        for commit in (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH):
+        for commit in (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH):
             for writer, reader in ((commit, None), (None, commit)):
                 with self.subTest(writer=writer, reader=reader):
                     skip_unless_selected(commit)

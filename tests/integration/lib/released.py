@@ -25,7 +25,8 @@ THIRD = "a71977c"  # the first with data.wal, muster alerts and the three librar
 FOURTH = "3d2612d"  # 0.2.0, the first with steps and signals
 FIFTH = "322c9a1"  # 0.3.0, the first with the spool, and with Sidekiq, Celery and BullMQ jobs
 SIXTH = "a65423a"  # 0.4.0, the first with jobs of 4 MiB by default, and with max-silence
-NEWEST = SIXTH
+SEVENTH = "ba36498"  # 0.5.0, the first with muster-from-bullmq
+NEWEST = SEVENTH
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 # What a release's tests of the libraries need of its source, apart from the libraries.

@@ -3,7 +3,7 @@ job and starts none twice."""
 from stalls import SILENCE_S, StallCase, main_side_by_side, stalled
 
 from lib.cluster import READY
-from lib.released import FIFTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 
 
 class ReleasedStandby(StallCase):
@@ -48,8 +48,16 @@ class StandbyOfSixth(ReleasedStandby):
     commit = SIXTH
 
 
+class StandbyOfSeventh(ReleasedStandby):
+    commit = SEVENTH
+
+
 class ActiveBrokerOfSixth(ReleasedActiveBroker):
     commit = SIXTH
+
+
+class ActiveBrokerOfSeventh(ReleasedActiveBroker):
+    commit = SEVENTH
 
 
 if __name__ == "__main__":

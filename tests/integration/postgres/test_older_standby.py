@@ -4,7 +4,7 @@ from test_postgres import Shared
 from lib.cluster import READY
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SIXTH, THIRD, Mixed
+from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
 
 FORMAT_5 = "limit", "set", "--queue=mail", "--concurrency=1"
 FORMAT_7 = "limit", "set", "--queue=mail", "--max-waiting=1000"
@@ -85,6 +85,9 @@ class OlderStandby(Shared):
 
     def test_the_sixth_release_takes_over_a_format_that_it_knows(self) -> None:
         self.assert_takes_over(SIXTH, FORMAT_10)
+
+    def test_the_seventh_release_takes_over_a_format_that_it_knows(self) -> None:
+        self.assert_takes_over(SEVENTH, FORMAT_10)
 
     def test_the_current_version_passes_the_fence_of_format_10(self) -> None:
         self.cluster.start_broker()

@@ -9,7 +9,7 @@ from lib.cluster import READY
 from lib.keys import Keys
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from lib.released import FIFTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 
 DIFFER = "standby_keys_differ"
 
@@ -100,6 +100,10 @@ class PairKeys(Shared):
 
     def test_the_keys_of_a_standby_of_the_sixth_release_are_compared(self):
         self.cluster.commit, self.cluster.old = SIXTH, frozenset(["standby"])
+        self.test_a_key_is_revoked_on_one_broker_and_then_on_both()
+
+    def test_the_keys_of_a_standby_of_the_seventh_release_are_compared(self):
+        self.cluster.commit, self.cluster.old = SEVENTH, frozenset(["standby"])
         self.test_a_key_is_revoked_on_one_broker_and_then_on_both()
 
 

@@ -8,7 +8,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SIXTH, THIRD, skip_unless_selected
+from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, skip_unless_selected
 
 
 class Upgrade(Stored, FromSql):
@@ -111,6 +111,10 @@ class UpgradeFromSixth(UpgradeFromFifth):
 
     def test_a_migration_while_a_broker_serves(self) -> None:
         self.check_migration_while_serving()
+
+
+class UpgradeFromSeventh(UpgradeFromSixth):
+    commit = SEVENTH
 
 
 if __name__ == "__main__":

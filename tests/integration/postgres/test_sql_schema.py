@@ -11,10 +11,10 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import bin_folder, wait_for
-from lib.released import FIFTH, FOURTH, SECOND, SIXTH, THIRD, build_release
+from lib.released import FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, build_release
 from lib.wire import SOURCE
 
-RELEASES = SECOND, THIRD, FOURTH, FIFTH, SIXTH
+RELEASES = SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH
 SUBMIT = "SELECT muster.submit('k')"
 TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || tablename, ', ')"
             " || ' RESTART IDENTITY' FROM pg_tables WHERE schemaname = 'muster'); END $$")
@@ -172,6 +172,9 @@ class Migrate(Empty):
 
     def test_jobs_rows_and_grants_of_the_sixth_release(self):
         self.check_jobs_rows_and_grants(SIXTH, "is ready")
+
+    def test_jobs_rows_and_grants_of_the_seventh_release(self):
+        self.check_jobs_rows_and_grants(SEVENTH, "is ready")
 
     def check_jobs_rows_and_grants(self, commit, report):
         """The migration keeps jobs, rows and grants when an administrator owns the schema and has

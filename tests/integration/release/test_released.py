@@ -12,7 +12,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import FIFTH, FIRST, FOURTH, NEWEST, SECOND, SIXTH, THIRD
+from lib.released import FIFTH, FIRST, FOURTH, NEWEST, SECOND, SEVENTH, SIXTH, THIRD
 from lib.released import SOURCE, Mixed, build_release
 from lib.web_access import TokenCase
 from jobs.test_job_options import sample_flag_args
@@ -151,6 +151,10 @@ class PartsOfSixth(PartsOfFourth):
     commit = SIXTH
 
 
+class PartsOfSeventh(PartsOfFourth):
+    commit = SEVENTH
+
+
 class Web(TokenCase):
     """Tests muster web with a released broker. The first release has no muster web of its own."""
 
@@ -195,6 +199,10 @@ class WebOfFifth(Web):
 
 class WebOfSixth(Web):
     commit = SIXTH
+
+
+class WebOfSeventh(Web):
+    commit = SEVENTH
 
 
 class Newer(Case):
@@ -466,6 +474,10 @@ class SixthRelease(AnyRelease):
     commit = SIXTH
 
 
+class SeventhRelease(AnyRelease):
+    commit = SEVENTH
+
+
 class Library(Case):
     commit = FIRST
 
@@ -509,6 +521,10 @@ class LibraryOfFifth(Library):
 
 class LibraryOfSixth(Library):
     commit = SIXTH
+
+
+class LibraryOfSeventh(Library):
+    commit = SEVENTH
 
 
 if __name__ == "__main__":

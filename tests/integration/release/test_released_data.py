@@ -1,4 +1,4 @@
-"""The current programs open everything that the third to the sixth release have stored, and the
+"""The current programs open everything that the third to the seventh release have stored, and the
 other way round: data in the formats 5 to 10, backups, and the state of muster alerts."""
 from typing import Any
 
@@ -7,7 +7,7 @@ from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SIXTH, THIRD, Mixed
+from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
 
 OLD, NEW = frozenset(["musterd", "muster", "worker", "alerts"]), frozenset[str]()
 KINDS = {"work": "cat", "fail": "echo a line >&2; exit 3",
@@ -226,8 +226,16 @@ class UpgradeFromSixth(Upgrade):
     commit, data_format, more_commands = SIXTH, 10, COMMANDS_OF_SIXTH
 
 
+class UpgradeFromSeventh(UpgradeFromSixth):
+    commit = SEVENTH
+
+
 class DowngradeToSixth(Downgrade):
     commit, data_format, more_commands = SIXTH, 10, COMMANDS_OF_SIXTH
+
+
+class DowngradeToSeventh(DowngradeToSixth):
+    commit = SEVENTH
 
 
 class Format7(Stored):

@@ -5,7 +5,7 @@ from lib.cluster import ANYWHERE, READY
 from lib.imports import ImportCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 
 ROWS = 2500
 IMPORT = ("import", "--kind=work", "--then=report", "--max-rejected=2")
@@ -17,7 +17,7 @@ csv.field_size_limit(1 << 20)
 
 
 class Resumed(ImportCase):
-    commit, with_bad_rows = SIXTH, f"{CSV}short\n"
+    commit, with_bad_rows = SEVENTH, f"{CSV}short\n"
     broker_first = False
     cluster: Mixed
 
@@ -73,6 +73,10 @@ class Resumed(ImportCase):
         self.muster(*IMPORT, self.write_input_file(CSV), "--broker",
                     f"{cluster.endpoints['frontend']},{other}")
         self.assertEqual(self.stored_rows(), list(range(ROWS)))
+
+
+class ResumedFromSixth(Resumed):
+    commit = SIXTH
 
 
 class ResumedFromFifth(Resumed):

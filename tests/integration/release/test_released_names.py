@@ -8,7 +8,7 @@ from typing import Any
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import FIFTH, SIXTH, Mixed, build_release
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, build_release
 from lib.web import WebCase
 
 QUESTIONS = "list", "queues", "workers", "brokers", "health", "batch list", "schedule list"
@@ -73,6 +73,10 @@ class Names(WebCase):
 
 class NamesOfSixth(Names):
     commit = SIXTH
+
+
+class NamesOfSeventh(Names):
+    commit = SEVENTH
 
 
 if __name__ == "__main__":

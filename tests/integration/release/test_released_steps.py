@@ -3,7 +3,7 @@ it afterwards. Later ones share their steps with the current broker."""
 from broker.test_stored_steps import WithSteps
 
 from lib.main import main
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, Mixed
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, Mixed
 
 OLD = frozenset(["musterd"])
 
@@ -75,6 +75,11 @@ class KeptWithFifth(Kept):
 class KeptWithSixth(Kept):
     def make_cluster(self) -> Mixed:
         return Mixed(SIXTH)
+
+
+class KeptWithSeventh(Kept):
+    def make_cluster(self) -> Mixed:
+        return Mixed(SEVENTH)
 
 
 if __name__ == "__main__":

@@ -21,10 +21,12 @@ muster_integration(conformance_random_sagas conformance_sagas conformance_step_o
                    conformance_step_outage)
 muster_integration(hung_jobs large_args python_spool python_worker queue_counts saga_page web_servers)
 muster_integration(released_conformance.NewLibraries released_conformance.OldLibraries
-                   released_conformance.LibrariesOfSixth)
+                   released_conformance.LibrariesOfSixth released_conformance.LibrariesOfSeventh)
 muster_integration(released_frameworks.Bullmq released_frameworks.BullmqOfSixth
                    released_frameworks.Celery released_frameworks.CeleryOfSixth
                    released_frameworks.Sidekiq released_frameworks.SidekiqOfSixth)
+muster_integration(released_frameworks.BullmqOfSeventh released_frameworks.CeleryOfSeventh
+                   released_frameworks.SidekiqOfSeventh)
 muster_integration(released_no_room released_spool)
 muster_integration(conformance_spool_expiry moving_bulk)
 muster_integration(conformance_answers conformance_spool_stuck package_readmes sdk_refusals)

@@ -6,7 +6,7 @@ from lib.cluster import SMALL_PAYLOAD
 from lib.kills import KILLS, Kills
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from lib.released import FIFTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 from lib.sdk import run_for_stdout
 
 COMMAND = "node_modules/muster-jobs/dist/cjs/bullmq/move/main.js"
@@ -350,7 +350,13 @@ class OlderWeb(MoveCase):
         self.js("for (const side of [queue, redis]) await side.add('x')")
 
     def test_the_first_release_that_can_move_jobs(self):
-        self.use_release(SIXTH)
+        self.check_moves(SIXTH)
+
+    def test_the_seventh_release(self):
+        self.check_moves(SEVENTH)
+
+    def check_moves(self, commit):
+        self.use_release(commit)
         for source in OTHER:
             self.move(source)
             self.assertEqual(self.names(OTHER[source]), ["x", "x"])

@@ -11,7 +11,7 @@ from lib.celery import CeleryCase
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, SIXTH, copy_library_tests, prepare_subject
+from lib.released import FIFTH, SEVENTH, SIXTH, copy_library_tests, prepare_subject
 from lib.sidekiq import APPLICATIONS, SidekiqCase
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
@@ -47,6 +47,9 @@ class Libraries(OutageCase):
 
     def test_libraries_of_the_sixth_release(self) -> None:
         self.check_released_libraries(SIXTH)
+
+    def test_libraries_of_the_seventh_release(self) -> None:
+        self.check_released_libraries(SEVENTH)
 
     def check_released_libraries(self, commit: str) -> None:
         for language in SUBJECTS:

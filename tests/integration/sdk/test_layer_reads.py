@@ -7,7 +7,7 @@ from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.celery import CeleryCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 from lib.sidekiq import APPLICATIONS, SidekiqCase
 from lib.web import WebCase
 
@@ -28,7 +28,8 @@ class Reads(WebCase):
     def make_cluster(self) -> Mixed:
         old = {"test_released_web": (FIFTH, ["web"]), "test_released_broker": (FIFTH, ["musterd"]),
                "test_released_broker_with_hide": (FIFTH, ["musterd"]),
-               "test_programs_of_the_sixth_release": (SIXTH, ["musterd", "web"])}
+               "test_programs_of_the_sixth_release": (SIXTH, ["musterd", "web"]),
+               "test_programs_of_the_seventh_release": (SEVENTH, ["musterd", "web"])}
         return Mixed(*old.get(self._testMethodName, ()))
 
     def read(self) -> list[list[Any]]:
@@ -61,6 +62,9 @@ class Reads(WebCase):
         self.check_answers()
 
     def test_programs_of_the_sixth_release(self) -> None:
+        self.check_answers()
+
+    def test_programs_of_the_seventh_release(self) -> None:
         self.check_answers()
 
 

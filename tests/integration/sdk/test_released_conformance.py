@@ -10,7 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import FIFTH, FOURTH, SIXTH, THIRD, build_release, copy_library_tests, is_selected
+from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD
+from lib.released import build_release, copy_library_tests, is_selected
 
 JOBS = ("test_conformance.Real.test_each_language_submits_to_each",
         "test_conformance.Real.test_drain")
@@ -31,6 +32,7 @@ REAL_OF_SIXTH = (
     "test_conformance_step_outage.Calls.test_the_children",
     "test_conformance_spool_expiry.Expiry.test_with_other_options_and_an_idle_worker",
     "test_conformance_spool_stuck.Exit.test_it_waits_for_a_broker")
+SCRIPTED_OF_SIXTH = SCRIPTED, FAKE_STEPS, FAKE_SAGAS, FAKE_ORDER, ANSWERS
 # The fourth release parked a job after a step had returned a time or an object, and a retry
 # repeated the work. The current libraries store that step, so its case expects another outcome.
 STORED_STEP = """
@@ -87,8 +89,14 @@ class OldLibraries(Conformance):
 
 
 class LibrariesOfSixth(Conformance):
+    commit = SIXTH
+
     def test_with_new_programs_and_their_default_settings(self) -> None:
-        self.run_released_suites({SIXTH: REAL_OF_SIXTH}, todays_libraries=False)
+        self.run_released_suites({self.commit: REAL_OF_SIXTH}, todays_libraries=False)
+
+
+class LibrariesOfSeventh(LibrariesOfSixth):
+    commit = SEVENTH
 
 
 class NewLibraries(Conformance):
@@ -101,13 +109,14 @@ class NewLibraries(Conformance):
 
     def test_new_libraries_with_old_programs(self) -> None:
         self.run_released_suites({THIRD: [*JOBS, SUPERVISION], FOURTH: [*JOBS, SUPERVISION, STEPS],
-                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL], SIXTH: REAL_OF_SIXTH},
+                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL], SIXTH: REAL_OF_SIXTH,
+                                  SEVENTH: REAL_OF_SIXTH},
                                  todays_libraries=True)
 
     def test_new_libraries_with_old_scripted_peers(self) -> None:
         self.run_released_suites({THIRD: [SCRIPTED], FOURTH: [SCRIPTED, FAKE_STEPS],
                                   FIFTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS],
-                                  SIXTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS, FAKE_ORDER, ANSWERS]},
+                                  SIXTH: SCRIPTED_OF_SIXTH, SEVENTH: SCRIPTED_OF_SIXTH},
                                  todays_libraries=True)
 
 

@@ -11,7 +11,7 @@ from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.celery import CeleryCase
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import FIFTH, SIXTH, Mixed, build_release, copy_library_tests
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, build_release, copy_library_tests
 from lib.sdk import run_for_stdout
 from lib.sidekiq import SIDEKIQ, SidekiqCase
 
@@ -244,6 +244,18 @@ class CeleryOfSixth(Celery):
 
 class BullmqOfSixth(Bullmq):
     commit = SIXTH
+
+
+class SidekiqOfSeventh(Sidekiq):
+    commit = SEVENTH
+
+
+class CeleryOfSeventh(Celery):
+    commit = SEVENTH
+
+
+class BullmqOfSeventh(Bullmq):
+    commit = SEVENTH
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from lib import rails
 from lib.cluster import WORKER_READY
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import FIFTH, FOURTH, SIXTH, SOURCE, THIRD
+from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, SOURCE, THIRD
 from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
 from lib.released import unpack_commit_or_skip
 from lib.web import WebCase
@@ -222,8 +222,16 @@ class UpgradeFromSixth(Upgrade):
     commit = SIXTH
 
 
+class UpgradeFromSeventh(Upgrade):
+    commit = SEVENTH
+
+
 class DowngradeToSixth(Downgrade):
     commit = SIXTH
+
+
+class DowngradeToSeventh(Downgrade):
+    commit = SEVENTH
 
 
 class Pickles(unittest.TestCase):
@@ -261,6 +269,10 @@ class PicklesOfSixth(Pickles):
     commit = SIXTH
 
 
+class PicklesOfSeventh(Pickles):
+    commit = SEVENTH
+
+
 class PublicNames(unittest.TestCase):
     # 0.2.0 put new fields before this 19th parameter, and no order suits both releases.
     KNOWN = {THIRD: ["muster.testing:FakeJob.__init__: options has moved"]}
@@ -274,7 +286,7 @@ class PublicNames(unittest.TestCase):
             return subprocess.check_output([python, "-B", "-c", script, mode], input=given,
                                            cwd=tree / "client/sdk/python")
 
-        for commit in THIRD, FOURTH, FIFTH, SIXTH:
+        for commit in THIRD, FOURTH, FIFTH, SIXTH, SEVENTH:
             # This needs no build, so every run can afford all releases.
             with self.subTest(commit), tempfile.TemporaryDirectory() as release:
                 unpack_commit_or_skip(commit, release)

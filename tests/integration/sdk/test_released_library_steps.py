@@ -12,7 +12,7 @@ from conformance.scripts import (DECLINED, NOT_JSON, RETURNED, THROW, await_file
                                  completed, in_turn, joined, nap, note, pause, run, together, wait)
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SIXTH, THIRD, Mixed
+from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
 from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
 from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
@@ -51,9 +51,19 @@ class WorkerAndWebOfSixth(OldWorker):
         return Mixed(SIXTH, old=["worker", "web"])
 
 
+class WorkerAndWebOfSeventh(OldWorker):
+    def make_cluster(self) -> Mixed:
+        return Mixed(SEVENTH, old=["worker", "web"])
+
+
 class BrokerOfSixth(OldWorker):
     def make_cluster(self) -> Mixed:
         return Mixed(SIXTH, old=["musterd"])
+
+
+class BrokerOfSeventh(OldWorker):
+    def make_cluster(self) -> Mixed:
+        return Mixed(SEVENTH, old=["musterd"])
 
 
 class OldWeb(WithOld):
@@ -93,6 +103,9 @@ class OldLibraries(RealCase):
 
     def test_parallel_steps_replay_as_the_sixth_release_saw_them(self) -> None:
         self.check_replay_of_parallel_steps(SIXTH)
+
+    def test_parallel_steps_replay_as_the_seventh_release_saw_them(self) -> None:
+        self.check_replay_of_parallel_steps(SEVENTH)
 
     def check_replay_of_parallel_steps(self, commit: str) -> None:
         bookings = together(run("flight", await_file(self.gate), attempts=3),
@@ -228,6 +241,10 @@ class AsleepSinceSixth(AsleepSinceFifth):
     commit = SIXTH
 
 
+class AsleepSinceSeventh(AsleepSinceFifth):
+    commit = SEVENTH
+
+
 @unittest.skipIf(subprocess.call(["pkg-config", "--exists", "libpq"]), "needs libpq")
 class AsleepInPostgres(Asleep, Shared):
     @classmethod
@@ -250,6 +267,10 @@ class AsleepInPostgres(Asleep, Shared):
 
 class AsleepInPostgresSinceSixth(AsleepInPostgres):
     commit = SIXTH
+
+
+class AsleepInPostgresSinceSeventh(AsleepInPostgres):
+    commit = SEVENTH
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@ from collections.abc import Callable
 
 from conformance.outage import App, OutageCase
 from lib.main import main
-from lib.released import FIFTH, SIXTH, copy_library_tests, prepare_subject, skip_unless_selected
+from lib.released import FIFTH, SEVENTH, SIXTH
+from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
@@ -55,6 +56,10 @@ class NoRoom(OutageCase):
 
 class NoRoomForSixth(NoRoom):
     commit = SIXTH
+
+
+class NoRoomForSeventh(NoRoom):
+    commit = SEVENTH
 
 
 if __name__ == "__main__":

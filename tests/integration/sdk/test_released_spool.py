@@ -8,7 +8,7 @@ from datetime import datetime
 from conformance import cases
 from conformance.outage import App, OutageCase, in_each_language
 from lib.main import main
-from lib.released import FIFTH, SIXTH, copy_library_tests, prepare_subject
+from lib.released import FIFTH, SEVENTH, SIXTH, copy_library_tests, prepare_subject
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
@@ -62,6 +62,10 @@ class Spool(OutageCase):
 
 class SpoolOfSixth(Spool):
     commit = SIXTH
+
+
+class SpoolOfSeventh(Spool):
+    commit = SEVENTH
 
 
 if __name__ == "__main__":

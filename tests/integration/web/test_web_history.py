@@ -5,7 +5,8 @@ from unittest import mock
 
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SECOND, SIXTH, THIRD, build_release, skip_unless_selected
+from lib.released import FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD
+from lib.released import build_release, skip_unless_selected
 from lib.web import WebCase
 from lib.web_access import TokenCase
 from lib.page import PageCase
@@ -64,10 +65,11 @@ class History(WebCase):
         self.restart_web(kill=False)
         self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
         before = self.read_queue_figure_history("mail")
-        with self.subTest(release=SIXTH):
-            self.restart_web_of_release(SIXTH)
-            self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
-            self.assertEqual(self.read_queue_figure_history("mail"), before)
+        for commit in SEVENTH, SIXTH:
+            with self.subTest(release=commit):
+                self.restart_web_of_release(commit)
+                self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
+                self.assertEqual(self.read_queue_figure_history("mail"), before)
         with self.subTest("older releases"):
             self.check_older_releases_read_blocked(before)
 
@@ -97,6 +99,9 @@ class History(WebCase):
 
     def test_files_of_the_sixth_release(self):
         self.check_upgrade_keeps_files(SIXTH)
+
+    def test_files_of_the_seventh_release(self):
+        self.check_upgrade_keeps_files(SEVENTH)
 
     def check_upgrade_keeps_files(self, commit):
         skip_unless_selected(commit)

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
 from lib.programs import NO_QUARANTINE, wait_for
-from lib.released import FIFTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 from lib.serve import SERVE
 from lib.web import WebCase
 
@@ -65,6 +65,10 @@ class ReleasedPeers(Largest):
 
 class PeersOfSixth(ReleasedPeers):
     commit = SIXTH
+
+
+class PeersOfSeventh(ReleasedPeers):
+    commit = SEVENTH
 
 
 class SmallSettings(Largest):

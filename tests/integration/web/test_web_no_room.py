@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from lib.main import main
 from lib.programs import wait_for
 from lib.relay import Link
-from lib.released import FIFTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 from lib.shards import ShardsCase, shard_of
 from lib.web import Answer, WebCase
 
@@ -130,6 +130,11 @@ class ReleasedBroker(Refusals):
 class BrokerOfSixth(Refusals):
     def make_cluster(self) -> Mixed:
         return Mixed(SIXTH, old=["musterd"])
+
+
+class BrokerOfSeventh(Refusals):
+    def make_cluster(self) -> Mixed:
+        return Mixed(SEVENTH, old=["musterd"])
 
 
 class Order(NoRoom):

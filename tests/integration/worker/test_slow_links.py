@@ -5,7 +5,7 @@ from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import PATIENCE, Program, bin_folder, let_time_pass
 from lib.relay import Link
-from lib.released import FIFTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 
 LEASE_SECONDS = 3
 TRANSFER_SECONDS = LEASE_SECONDS + 1
@@ -143,6 +143,10 @@ class WorkerOfSixth(ReleasedWorker):
 
     def test_job_that_outlasts_the_lease(self) -> None:
         self.check_slow_job()
+
+
+class WorkerOfSeventh(WorkerOfSixth):
+    commit = SEVENTH
 
 
 class MaxSilence(LinkCase):
