@@ -6,12 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/lib/brokers_status.h"
 #include "client/lib/client.h"
 #include "client/lib/question.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
+#include "proto/base/text/utf8.h"
 #include "proto/base/wire_read.h"
 #include "proto/conn/transport.h"
 #include "proto/json/json.h"
@@ -328,12 +330,28 @@ void cli_tell_one(const struct cli *cli, const char *endpoint)
 
 /* ---- output ---- */
 
+/* JSON itself escapes only the characters below U+0020. The others can only be inside a string, so
+ * escaping them keeps the value. */
+static void print_json_for_terminal(struct slice rest)
+{
+    while (rest.len) {
+        size_t len = control_char_length(rest);
+        if (len)
+            printf("\\u%04x", utf8_decode(rest.data, len));
+        else
+            (void)putchar(*rest.data);
+        slice_skip(&rest, len ? len : 1);
+    }
+}
+
 void cli_print_json_raw(struct slice value)
 {
     struct buf text;
     buf_init(&text, SIZE_MAX / 2);
     if (msgpack_to_json(value, &text))
         fputs("null", stdout);
+    else if (isatty(STDOUT_FILENO))
+        print_json_for_terminal(buf_slice(&text));
     else
         (void)fwrite(text.data, 1, text.len, stdout);
     buf_fini(&text);

@@ -118,7 +118,7 @@ void cli_warn_of_list(const struct cli *cli, uint64_t wait_ms);
 /* Reports whose answer this is; NULL: there is only one broker. */
 void cli_tell_one(const struct cli *cli, const char *endpoint);
 
-/* One msgpack value as a line of JSON on stdout. */
+/* One msgpack value as a line of JSON on stdout. A terminal gets all control characters escaped. */
 void cli_print_json(struct slice value);
 /* The same without the end of the line. */
 void cli_print_json_raw(struct slice value);

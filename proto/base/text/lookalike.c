@@ -51,15 +51,6 @@ static const struct row {
     {0xff01, 0xff5e, "", "fullwidth character"}, /* in the order of ASCII */
 };
 
-static uint32_t decode_utf8(const uint8_t *p, size_t len)
-{
-    static const uint8_t lead[] = {0, 0x7f, 0x1f, 0x0f, 0x07};
-    uint32_t code = p[0] & lead[len];
-    for (size_t i = 1; i < len; i++)
-        code = code << 6 | (p[i] & 0x3f);
-    return code;
-}
-
 static const struct row *find_row(uint32_t code)
 {
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
@@ -72,7 +63,7 @@ bool lookalike_find(struct slice text, size_t from, struct lookalike *ret)
 {
     for (size_t at = from, len; at < text.len; at += len ? len : 1) {
         len = utf8_sequence(slice_of(text.data + at, text.len - at));
-        uint32_t code = len ? decode_utf8(text.data + at, len) : 0;
+        uint32_t code = len ? utf8_decode(text.data + at, len) : 0;
         const struct row *row = find_row(code);
         if (!row)
             continue;

@@ -40,6 +40,15 @@ static bool plain(uint64_t word)
     return ((word | (word - 0x0101010101010101u)) & high_bits) == 0;
 }
 
+uint32_t utf8_decode(const uint8_t *sequence, size_t len)
+{
+    static const uint8_t lead[] = {0, 0x7f, 0x1f, 0x0f, 0x07};
+    uint32_t code = sequence[0] & lead[len];
+    for (size_t i = 1; i < len; i++)
+        code = code << 6 | (sequence[i] & 0x3f);
+    return code;
+}
+
 bool utf8_is_text(struct slice text)
 {
     size_t at = 0;

@@ -8,6 +8,8 @@
 /* Returns the length of the valid sequence at the start of `text`: 1 to 4 bytes, or 0 if there is
  * none. */
 size_t utf8_sequence(struct slice text);
+/* Returns the character of a sequence whose length utf8_sequence() has returned. */
+uint32_t utf8_decode(const uint8_t *sequence, size_t len);
 /* Whether all of `text` is valid and contains no NUL. */
 bool utf8_is_text(struct slice text);
 /* For a part of a longer text: the number of bytes, up to 3, at its beginning that belong to an

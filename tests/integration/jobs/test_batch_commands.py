@@ -35,6 +35,17 @@ class Commands(Case):
                            capture_output=True, check=True, timeout=60)
         self.cluster.start_broker(restart_grace="1ms")
 
+    def test_results_cannot_control_a_terminal(self):
+        result = {"a\x9b2J": ["\x1b[2J\x7f\u202e\u2066 é"]}
+        self.cluster.start_worker(name="echo", kinds={"echo": "cat"})
+        submit = "submit", "echo", json.dumps(result), "--batch=b", "--keep-result", "--wait"
+        for words in submit, ("batch", "results", "b"), ("batch", "results", "b", "--raw"):
+            [line] = run_in_terminal(self.cluster, 100, *words)[1]
+            self.assertTrue(line.isprintable(), repr(line))
+            shown = json.loads(line)
+            self.assertEqual(shown.get("result", shown), result)
+        self.assertIn("\u202e", self.muster("batch", "results", "b").out)
+
     def test_from_the_import_to_the_report(self):
         self.muster("submit", "user.import", "--file=-", "--batch=import-17", "--keep-result",
                     stdin=USERS)
