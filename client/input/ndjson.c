@@ -23,7 +23,7 @@ void ndjson_init(struct ndjson_line *l, size_t max_bytes)
 {
     *l = (struct ndjson_line){0};
     buf_init(&l->packed, max_bytes);
-    buf_init(&l->meta, max_bytes);
+    buf_init(&l->meta, JOB_OPTION_TEXT_BYTES);
 }
 
 void ndjson_fini(struct ndjson_line *l)
@@ -128,10 +128,11 @@ static int format_option_value(struct parser *p, enum job_option option, const s
     if (t->kind == WIRE_STR || !option_accepts_any_json(&job_option_rows[option]))
         return copy_string(p, t, text, size);
     buf_reset(&p->line->meta);
-    if (msgpack_to_json(value, &p->line->meta))
-        return set_error(p, MUSTER_EINVAL, "cannot be encoded as JSON");
-    if (p->line->meta.len >= size)
+    int error = msgpack_to_json(value, &p->line->meta);
+    if (p->line->meta.error == MUSTER_ETOOBIG || p->line->meta.len >= size)
         return set_error(p, MUSTER_ETOOBIG, "must not be longer than %zu bytes", size - 1);
+    if (error)
+        return set_error(p, MUSTER_EINVAL, "cannot be encoded as JSON");
     memcpy(text, p->line->meta.data, p->line->meta.len);
     text[p->line->meta.len] = '\0';
     return 0;

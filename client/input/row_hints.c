@@ -8,8 +8,8 @@
 #include "proto/json/json.h"
 #include "proto/wire/map_writer.h"
 
-/* No real limit is needed, since the line is in memory already. */
-#define LINE_MAX_BYTES (SIZE_MAX / 2)
+/* A larger line gets no example, which would take three more copies of it. */
+#define LINE_MAX_BYTES (1u << 20)
 
 /* Copies each pair of the line to `job` or to `data`. Returns false if the line already has "args",
  * or has no data. */
@@ -52,7 +52,7 @@ static int format_job_with_args_example(struct map_writer *job, const struct map
                                         char out[ROW_HINT_BYTES])
 {
     struct buf text;
-    buf_init(&text, LINE_MAX_BYTES);
+    buf_init(&text, JSON_GROWTH * LINE_MAX_BYTES);
     wire_map_end(data);
     put_value(job, "args", buf_slice(data->out));
     wire_map_end(job);

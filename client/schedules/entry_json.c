@@ -8,6 +8,8 @@
 #include "proto/json/json.h"
 #include "proto/wire/option_fields.h"
 
+#define JSON_TEXT_MAX_BYTES 65536 /* of a field other than args: far more than any accepts */
+
 static int format_key_error(char *why, struct slice key, const char *what)
 {
     (void)snprintf(why, ENTRY_WHY_SIZE, "%.*s %s", SLICE_FMT(key), what);
@@ -47,11 +49,12 @@ static int parse_field(struct entry *e, struct slice key, struct slice value, st
     if (token.kind != WIRE_STR && field_requires_json_string(field))
         return format_key_error(why, key, "must be a string");
     struct buf *text = &texts[field];
-    buf_init(text, value.len * JSON_GROWTH + 32);
+    buf_init(text, token.kind == WIRE_STR ? value.len : JSON_TEXT_MAX_BYTES);
     int error = token.kind == WIRE_STR ? buf_append(text, token.bytes.data, token.bytes.len)
                                        : msgpack_to_json(value, text);
     if (error || buf_append(text, "", 1))
-        return MUSTER_ENOMEM;
+        return text->error == MUSTER_ETOOBIG ? format_key_error(why, key, "is too long")
+                                             : MUSTER_ENOMEM;
     if (strlen((const char *)text->data) < text->len - 1)
         return format_key_error(why, key, "contains a NUL character");
     error = entry_set(e, field, slice_of(text->data, text->len - 1), &fault);

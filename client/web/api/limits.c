@@ -11,6 +11,8 @@
 #include "proto/base/limits.h"
 
 #define NUMBER_BYTES 24
+/* Far more than any limit needs as msgpack. A tree takes hundreds of times its size. */
+#define PACKED_MAX_BYTES 65536
 
 void web_limits(struct request *r)
 {
@@ -112,11 +114,11 @@ void web_limit_set(struct request *r)
 {
     char why[256] = "";
     struct buf packed;
-    buf_init(&packed, r->body.len * 3 + 64);
+    buf_init(&packed, PACKED_MAX_BYTES);
     int error = json_to_msgpack((const char *)r->body.data, r->body.len, &packed, why, sizeof why);
     json_t *body = error ? NULL : msgpack_to_jansson(buf_slice(&packed));
     buf_fini(&packed);
-    if (error && r->body.len)
+    if (error && error != MUSTER_ETOOBIG && r->body.len)
         answer_problem(r, error, "%s", why);
     else if (!json_is_object(body))
         answer_problem(

@@ -1,0 +1,57 @@
+"""Refusing a large body of the wrong shape takes little memory, on every route that reads one."""
+import pathlib
+
+from lib.main import main
+from lib.programs import NO_QUARANTINE
+from lib.web import WebCase, read_routes
+
+BODY_BYTES = 15_000_000
+MAX_MEMORY = 128 << 20
+
+
+def array_of(item):
+    return f"[{f'{item},' * (BODY_BYTES // (len(item) + 1))}{item}]"
+
+
+# Objects grow most as a tree, floats as msgpack, and keys in the check for duplicates.
+OBJECTS, FLOATS = array_of("{}"), array_of("1e1")
+KEYS = "{" + ",".join(f'"{number:x}":0' for number in range(BODY_BYTES // 11)) + "}"
+# Each route's bodies, where % stands for the large value.
+FORMS = {"submit": ['{"kind":"a","unknown":%}', '{"kind":"a","meta":%}'],
+         "bulk": ['{"kind":"a","unknown":%}'], "limit_set": ['{"queue":%}'],
+         "step": ['{"signals":%}'], "schedule_put": ['{"cron":%}'],
+         "schedules_sync": ['{"a":{"meta":%}}']}
+
+
+class WrongBodies(WebCase):
+    def start_web(self, *flags, **more):
+        super().start_web("--timeout=60s", *flags, environment=NO_QUARANTINE, **more)
+
+    def assert_refused_cheaply(self, method, path, body):
+        pathlib.Path(f"/proc/{self.web.pid}/clear_refs").write_text("5")  # resets the peak
+        before = self.web.peak_memory()
+        answer = self.ask(method, path, body)
+        self.assertRegex(answer.body, '"code": ?"(invalid|too_big)"')
+        self.assertNotIn("max-body", answer.body)
+        self.assertLess(self.web.peak_memory() - before, MAX_MEMORY)
+
+    def test_every_route(self):
+        self.await_all_shards()
+        for name, method, path, _, body, params in read_routes():
+            if body == "NONE":
+                continue
+            path = path.replace("{ID}", "0000000000001").replace("{NAME}", "a")
+            path += "?source=app" if "source" in params else ""
+            bodies = [("%", OBJECTS), ("%", KEYS)]
+            bodies += [(form, FLOATS) for form in FORMS.get(name, ['{"ids":%}'])]
+            for form, value in bodies:
+                with self.subTest(route=name, body=form.replace("%", value[:10])):
+                    self.assert_refused_cheaply(method, path, form.replace("%", value))
+
+    def test_a_limit_may_be_padded(self):
+        self.assertEqual(self.ask("PUT", "/v1/limits",
+                                  '{"queue":"a","concurrency":1}' + " " * 100000).status, 200)
+
+
+if __name__ == "__main__":
+    main()
