@@ -18,20 +18,17 @@
  * known before, its earlier addresses are tried meanwhile. */
 #define LOOKUP_MS       800
 #define LOOKUP_KNOWN_MS 500
-/* ZMTP's heartbeat only detects dead connections; sessions have heartbeats of their own. The broker
- * is not given a time to live, because libzmq would then keep a timer per connection there, and
- * search all of them to find one. */
-#define ZMTP_HEARTBEAT_MS 10000
-#define ZMTP_TIMEOUT_MS   60000
-#define FRAME_MAX         (1 << 30)
-#define RECEIVE_MAX       20000 /* messages that may wait to be read */
+#define FRAME_MAX       (1 << 30)
+#define RECEIVE_MAX     20000 /* messages that may wait to be read */
 
+/* ZMTP's heartbeat stays off: its PING can make libzmq abort a broker that has paused
+ * (zeromq/libzmq#4364). Sessions and the feed have heartbeats of their own, and TCP's keepalive
+ * ends an idle connection that is dead. */
 static const struct transport_option options[] = {
     {ZMQ_SNDHWM, 0}, /* unlimited here, since the session limits the bytes it sends */
     {ZMQ_RCVHWM, RECEIVE_MAX},
     {ZMQ_RECONNECT_IVL, -1},
     {ZMQ_HANDSHAKE_IVL, 0}, /* libzmq would report its timeout as it does a wrong key */
-    {ZMQ_HEARTBEAT_IVL, ZMTP_HEARTBEAT_MS},
 };
 
 void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
@@ -107,14 +104,11 @@ static uint64_t attempt_timeout_ms(const struct conn *c, uint64_t first, uint64_
 static int open_socket(struct conn *c, const char *address)
 {
     int64_t frame_max = FRAME_MAX;
-    /* A session needs no timeout from ZMTP, whose PONG may wait behind a large message. */
-    int timeout_ms = c->type == ZMQ_DEALER ? 0 : ZMTP_TIMEOUT_MS;
     c->socket = zmq_socket(c->zmq, c->type);
     if (!c->socket ||
         transport_set_options(c->socket, options, sizeof options / sizeof options[0]) ||
         transport_set_ip_family(c->socket, address) ||
         zmq_setsockopt(c->socket, ZMQ_MAXMSGSIZE, &frame_max, sizeof frame_max) ||
-        zmq_setsockopt(c->socket, ZMQ_HEARTBEAT_TIMEOUT, &timeout_ms, sizeof timeout_ms) ||
         (c->curve && curve_connect(c->socket, c->curve, c->key)) ||
         handshake_open(&c->watch, c->zmq, c->socket))
         return MUSTER_EIO;

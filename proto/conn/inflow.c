@@ -5,7 +5,7 @@
 #include "proto/conn/socket_info.h"
 
 #define CHECK_INTERVAL_MIN_MS 10 /* spares a busy connection the system calls */
-/* So few bytes prove nothing: libzmq's threads send PING and PONG even if their program hangs. */
+/* So few bytes prove nothing: a peer's libzmq may send PING even if its program hangs. */
 #define PING_BYTES_MAX 256
 
 void inflow_init(struct inflow *in, int fd)

@@ -10,6 +10,7 @@
 #include <zmq.h>
 
 #include "proto/base/os/thread.h"
+#include "proto/conn/conn.h"
 #include "proto/conn/transport.h"
 
 static int get_option(void *socket, int name)
@@ -37,6 +38,23 @@ static void sockets_get_the_options_that_end_a_dead_connection(void **state)
     assert_int_equal(get_option(socket, ZMQ_LINGER), 0);
     assert_int_equal(get_option(socket, ZMQ_SNDHWM), 7);
     assert_int_equal(zmq_close(socket), 0);
+    assert_int_equal(zmq_ctx_term(context), 0);
+}
+
+static void connections_to_a_broker_rely_on_keepalive_instead_of_zmtp_heartbeats(void **state)
+{
+    static const int types[] = {ZMQ_DEALER, ZMQ_SUB};
+    void *context = transport_context();
+    (void)state;
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        struct conn c;
+        conn_init(&c, context, types[i], "ipc://@muster-test-nobody", NULL);
+        conn_open(&c, 0);
+        assert_int_equal(conn_step(&c, 0), CONN_NOTHING);
+        assert_int_equal(get_option(c.socket, ZMQ_HEARTBEAT_IVL), 0);
+        assert_int_equal(get_option(c.socket, ZMQ_TCP_KEEPALIVE), 1);
+        conn_fini(&c, 0);
+    }
     assert_int_equal(zmq_ctx_term(context), 0);
 }
 
@@ -83,6 +101,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(sockets_get_the_options_that_end_a_dead_connection),
+        cmocka_unit_test(connections_to_a_broker_rely_on_keepalive_instead_of_zmtp_heartbeats),
         cmocka_unit_test(poll_reports_a_message_until_it_is_read),
         cmocka_unit_test(poll_reports_a_socket_whose_events_cannot_be_read),
     };
