@@ -22,10 +22,10 @@ struct job_search {
     struct slice text;     /* words, as for text_search_begin() */
     bool no_values;        /* do not search args and results for them */
     struct slice id_paths; /* exceptions to no_values, as in LIST */
-    uint64_t end;          /* only IDs below this one; 0: no limit */
-    bool ended; /* only jobs that ended or were parked from since_ms to before until_ms */
-    uint64_t since_ms, until_ms; /* until_ms 0: now */
-    uint32_t failing; /* only failing jobs with so many failures, the last one in that time */
+    /* The range of the submit, or with `ended` or `failing`, of that event. until_ms 0: no limit */
+    uint64_t since_ms, until_ms;
+    bool ended;       /* only jobs that ended or were parked */
+    uint32_t failing; /* only failing jobs with so many failures, by the time of the last */
     const struct access *within; /* only these queues; NULL: all */
     struct slice key; /* only the job of each queue that has this idempotency key; empty: any */
     struct slice unique_key; /* only the job of the queue and kind that holds it; empty: any */

@@ -89,6 +89,7 @@ struct store {
 
     /* from the tables */
     uint64_t epoch, id_high;
+    uint64_t id_lead_ms;     /* the most that id_high has been ahead of the clock in this epoch */
     uint64_t id_high_before; /* id_high when this epoch began */
     uint64_t format;         /* as stored */
     uint32_t schedule_high;  /* highest schedule number ever used */

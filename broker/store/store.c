@@ -168,6 +168,8 @@ static int run_batch(struct store *s, struct batch *b, uint32_t *ret_end)
         return store_misuse(s, "the highest id went back", b->id_high);
     if (b->id_high)
         s->id_high_new = b->id_high;
+    if (job_id_time(b->id_high) > b->wall_ms + s->id_lead_ms)
+        s->id_lead_ms = job_id_time(b->id_high) - b->wall_ms;
     if (b->ops_committed == 0)
         s->returned_bytes = 0;
     int error = 0;

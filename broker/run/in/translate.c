@@ -153,7 +153,7 @@ void narrow_access(struct translation *r, const struct strs *queues)
     r->event->access = &t->narrowed;
 }
 
-/* IDs contain the time of the submit, so nothing outside of that range is examined. */
+/* An ID is never behind the time of its submit, so those before `since` are not examined. */
 static int take_search(struct translation *r, const struct msg_list *list)
 {
     struct text_search words;
@@ -164,7 +164,6 @@ static int take_search(struct translation *r, const struct msg_list *list)
     *search = (struct job_search){.text = list->text,
                                   .no_values = list->no_values != 0,
                                   .id_paths = list->id_paths,
-                                  .end = list->until ? job_id_at(list->until) : 0,
                                   .ended = list->ended != 0,
                                   .failing = (uint32_t)list->failing,
                                   .since_ms = list->since,

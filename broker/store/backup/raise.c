@@ -6,9 +6,7 @@
 #include "broker/store/tables/meta.h"
 #include "proto/base/compare.h"
 
-#define EPOCH_GAP    (1ull << 20)
-#define ID_SKEW_MS   600000ull /* maximum difference between the clocks of two hosts */
-#define COUNTER_BITS 14        /* bits of the id counter below its milliseconds */
+#define COUNTER_BITS 14 /* bits of the id counter below its milliseconds */
 
 static uint64_t ms_since_backup(const struct raise *r)
 {
@@ -17,13 +15,13 @@ static uint64_t ms_since_backup(const struct raise *r)
 
 uint64_t compute_raised_epoch(const struct raise *r)
 {
-    return r->epoch + ms_since_backup(r) + EPOCH_GAP;
+    return r->epoch + ms_since_backup(r) + RESTORE_EPOCH_GAP;
 }
 
 static uint64_t compute_raised_id(const struct raise *r)
 {
     uint64_t counter = r->id_high >> SHARD_BITS, clock = r->taken_ms << COUNTER_BITS;
-    uint64_t since = (ms_since_backup(r) + ID_SKEW_MS) << COUNTER_BITS;
+    uint64_t since = (ms_since_backup(r) + RESTORE_SKEW_MS) << COUNTER_BITS;
     counter = min_u64((counter > clock ? counter : clock) + since, ID_MAX >> SHARD_BITS);
     return counter << SHARD_BITS | (r->id_high & ((1u << SHARD_BITS) - 1));
 }

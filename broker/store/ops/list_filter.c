@@ -3,11 +3,24 @@
 
 #include <stdlib.h>
 
+#include "broker/store/tables/meta.h"
 #include "proto/base/compare.h"
 #include "proto/base/text/words.h"
 #include "proto/base/wire_read.h"
 
 #define SEARCH_JOB 100 /* the cost of each job, in bytes */
+/* A burst can use up the IDs of its millisecond, and takes those of the following ones. */
+#define BURST_LEAD_MS 1000
+
+/* The time in an ID can be later than the job's submit: after a burst, after the clock was set
+ * back, and after each restore, whose clock may also be behind that of the backup. */
+uint64_t list_end_id(const struct list_filter *f)
+{
+    uint64_t until_ms = f->op->list.search.until_ms,
+             most_restores = f->s->epoch / RESTORE_EPOCH_GAP;
+    uint64_t lead_ms = BURST_LEAD_MS + f->s->id_lead_ms + most_restores * 2 * RESTORE_SKEW_MS;
+    return until_ms && until_ms < UINT64_MAX - lead_ms ? job_id_at(until_ms + lead_ms) : UINT64_MAX;
+}
 
 static bool has_ended(enum job_state state)
 {
@@ -33,11 +46,21 @@ static bool state_fits(const struct op *op, uint8_t state)
            (op->list.state == JOB_RUNNING && state == JOB_READY);
 }
 
+static bool is_in_range(const struct job_search *search, uint64_t ms)
+{
+    return ms >= search->since_ms && (!search->until_ms || ms < search->until_ms);
+}
+
 static bool end_fits(const struct op *op, uint64_t ended_ms)
 {
     const struct job_search *search = &op->list.search;
-    return !(search->ended || search->failing) ||
-           (ended_ms >= search->since_ms && (!search->until_ms || ended_ms < search->until_ms));
+    return !(search->ended || search->failing) || is_in_range(search, ended_ms);
+}
+
+static bool submit_fits(const struct op *op, uint64_t created_ms)
+{
+    const struct job_search *search = &op->list.search;
+    return search->ended || search->failing || is_in_range(search, created_ms);
 }
 
 static bool head_fits(const struct op *op, const struct job_head *head)
@@ -204,7 +227,7 @@ int list_wants_record(struct list_filter *f, const struct record *r, bool *ret)
     struct lane *lane;
     const struct op *op = f->op;
     int error = lane_of_record(f->s, r->head.lane, TABLE_JOB, key_u64(&k, r->head.id), &lane);
-    *ret = !error && head_fits(op, &r->head) &&
+    *ret = !error && head_fits(op, &r->head) && submit_fits(op, r->head.created_ms) &&
            !(op->list.state == JOB_READY && list_find_running(op, r->head.id)) &&
            list_wants_names(op, lane->queue_name, lane->kind) &&
            list_wants_blocked(op, r->head.flags & JOB_BLOCKED) &&
@@ -226,7 +249,8 @@ bool list_wants_label(const struct op *op, const struct history_label *label)
 bool list_needs_details(const struct list_filter *f)
 {
     const struct job_search *search = &f->op->list.search;
-    return search->ended || search->group.len || search->batch.len || f->words.count;
+    return search->ended || search->since_ms || search->until_ms || search->group.len ||
+           search->batch.len || f->words.count;
 }
 
 bool list_wants_details(struct list_filter *f, const struct history_peek *job)
@@ -234,5 +258,6 @@ bool list_wants_details(struct list_filter *f, const struct history_peek *job)
     const struct job_search *search = &f->op->list.search;
     return group_filter_matches(search->group, job->group) &&
            job_batch_filter_matches(search->batch, job->batch) &&
-           end_fits(f->op, job->finished_ms) && history_has_words(f, job);
+           submit_fits(f->op, job->created_ms) && end_fits(f->op, job->finished_ms) &&
+           history_has_words(f, job);
 }

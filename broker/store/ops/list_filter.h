@@ -12,6 +12,8 @@ struct list_filter {
     size_t searched; /* bytes so far */
 };
 
+/* Returns an ID above those of all wanted jobs. */
+uint64_t list_end_id(const struct list_filter *f);
 bool list_wants_state(const struct op *op, enum job_state state);
 bool list_wants_names(const struct op *op, struct slice queue, struct slice kind);
 bool list_wants_blocked(const struct op *op, bool blocked);

@@ -536,7 +536,7 @@ int op_list(struct store *s, struct batch *b, struct op *op)
                         .filter = {.s = s, .op = op}};
     if (!l.page)
         return store_nomem(s);
-    l.end = op->list.search.end ? op->list.search.end : UINT64_MAX;
+    l.end = list_end_id(&l.filter);
     l.map = (struct job_map_walk){.s = s, .op = op, .looks = &l.looks};
     heap_init(&l.heap, l.falling ? later : earlier);
     int error = list(&l);

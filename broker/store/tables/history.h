@@ -185,7 +185,7 @@ int history_view(struct store *s, const struct history_entry *entry, uint32_t pr
 /* The values that filters need; slices are valid until the next write. */
 struct history_peek {
     uint8_t state;
-    uint64_t finished_ms, lapse_ms, retain_for_ms;
+    uint64_t created_ms, finished_ms, lapse_ms, retain_for_ms;
     struct slice queue, kind, args, result, code, message, meta, group, batch, schedule, worker;
     struct slice steps; /* for steps_unpack() */
 };

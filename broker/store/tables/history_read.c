@@ -185,6 +185,7 @@ int history_peek(struct store *s, const struct history_entry *entry, struct hist
         return error;
     const struct job_spec spec = spec_of(j);
     *ret = (struct history_peek){.state = j->state,
+                                 .created_ms = j->created_ms,
                                  .finished_ms = j->finished_ms,
                                  .lapse_ms = history_lapse_ms(j, &spec),
                                  .retain_for_ms = spec.retain_for_ms,

@@ -15,6 +15,11 @@
  * replaced */
 #define META_SOURCE "source "
 
+/* A restore or salvage raises the epoch by at least this much, and moves the IDs ahead of the clock
+ * by the difference that the clocks of two hosts may have: see backup/raise.h. */
+#define RESTORE_EPOCH_GAP (1ull << 20)
+#define RESTORE_SKEW_MS   600000ull
+
 /* 0 if there is no such row. */
 int meta_get_number(struct store *s, const char *name, uint64_t *ret) MUSTER_MUSTCHECK;
 int meta_put_number(struct store *s, const char *name, uint64_t value) MUSTER_MUSTCHECK;

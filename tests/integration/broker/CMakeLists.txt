@@ -1,7 +1,8 @@
 muster_integration(allocations backup bad_frames bad_start batch_kills broker bursts crash_loop
                    crowds data_directory deadlines disk_full feed_gaps figures handler_log health
                    limit_kills monitor notify oracle peers restart salvage salvage_headless
-                   salvage_seeded sleep small_disk stored_steps waiting_memory write_back)
+                   salvage_seeded sleep small_disk stored_steps time_filters waiting_memory
+                   write_back)
 set_tests_properties(integration.salvage_headless PROPERTIES
                      ENVIRONMENT PAGE_SIZE_LIBRARY=$<TARGET_FILE:page_size>)
 set_tests_properties(integration.allocations PROPERTIES

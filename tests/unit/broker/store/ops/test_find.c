@@ -118,8 +118,9 @@ static void jobs_are_found_by_when_they_ended(void **state)
         &(struct job_search){.ended = true, .since_ms = from + 60000, .until_ms = from + 180000},
         ids + 3, 2);
     expect_found(fx, &(struct job_search){.ended = true, .since_ms = from + 240001}, NULL, 0);
-    expect_found(fx, &(struct job_search){.end = ids[2]}, ids, 2);
-    expect_found(fx, &(struct job_search){.end = ids[2], .ended = true}, ids + 1, 1);
+    expect_found(fx, &(struct job_search){.since_ms = from + 240001}, NULL, 0);
+    expect_found(fx, &(struct job_search){.until_ms = from}, NULL, 0);
+    expect_found(fx, &(struct job_search){.since_ms = from, .until_ms = UINT64_MAX}, ids, 6);
 }
 
 /* The search finds nothing. Each call examines a bounded part, limited by the number of small jobs
@@ -177,13 +178,14 @@ static void failing_jobs_are_found_by_failures_and_time(void **state)
     for (int i = 0; i < 4; i++)
         ids[i] = submit_job(fx, 1, ARGS("\xa1", "a"));
     expect_found(fx, &(struct job_search){.failing = 1}, NULL, 0);
-    add_failed_attempt(fx, ids[0], JOB_SCHEDULED, 1, 1000);
-    add_failed_attempt(fx, ids[1], JOB_READY, 3, 2000);
-    add_failed_attempt(fx, ids[2], JOB_PARKED, 3, 2000);
+    add_failed_attempt(fx, ids[0], JOB_SCHEDULED, 1, fx->wall_ms + 1000);
+    add_failed_attempt(fx, ids[1], JOB_READY, 3, fx->wall_ms + 2000);
+    add_failed_attempt(fx, ids[2], JOB_PARKED, 3, fx->wall_ms + 2000);
     expect_found(fx, &(struct job_search){.failing = 1}, ids, 2);
     expect_found(fx, &(struct job_search){.failing = 3}, ids + 1, 1);
-    expect_found(fx, &(struct job_search){.failing = 1, .since_ms = 2000}, ids + 1, 1);
-    expect_found(fx, &(struct job_search){.failing = 1, .until_ms = 2000}, ids, 1);
+    expect_found(fx, &(struct job_search){.failing = 1, .since_ms = fx->wall_ms + 2000}, ids + 1,
+                 1);
+    expect_found(fx, &(struct job_search){.failing = 1, .until_ms = fx->wall_ms + 2000}, ids, 1);
     fx_reopen(fx);
     expect_found(fx, &(struct job_search){.failing = 1}, ids, 2);
 }
@@ -328,7 +330,6 @@ static struct op random_search(const struct fixture *fx, struct rng *rng)
     search->ended = !search->failing && rng_below(rng, 4);
     search->since_ms = rng_below(rng, 5) ? fx->wall_ms - rng_below(rng, SEEDED_MS) : 0;
     search->until_ms = rng_below(rng, 3) ? 0 : fx->wall_ms - rng_below(rng, SEEDED_MS / 2);
-    search->end = rng_below(rng, 3) ? 0 : fx->id - rng_below(rng, SEEDED_JOBS * 256);
     op.list.state = search->failing                      ? LIST_ANY
                     : search->ended && rng_below(rng, 2) ? JOB_PARKED
                                                          : LIST_WITH_FAILURES;
@@ -344,13 +345,14 @@ static bool search_matches(const struct op *op, const struct job_view *job)
     bool parked = job->head.state == JOB_PARKED;
     bool failing = job->head.state != JOB_COMPLETED && job_is_failing(&job->head);
     uint64_t ms = job->attempt_count ? job->attempts[0].ended_ms : 0;
+    if (!search->ended && !search->failing)
+        ms = job->head.created_ms;
     bool in_time = ms >= search->since_ms && (!search->until_ms || ms < search->until_ms);
-    if ((search->end && job->id >= search->end) ||
-        (op->list.queue.len && !slice_eq(op->list.queue, job->queue)))
+    if (op->list.queue.len && !slice_eq(op->list.queue, job->queue))
         return false;
     if (search->failing)
         return failing && job->head.failures >= search->failing && in_time;
-    return search->ended ? parked && in_time : parked || failing;
+    return in_time && (parked || (failing && !search->ended));
 }
 
 /* Reads all pages of the search, which have to be the part of `all` that it selects. */

@@ -83,7 +83,7 @@ static void an_idempotency_key_finds_its_job_only_within_the_other_filters(void 
     const uint64_t id = op->submit.first_id;
     const struct running_job running = {.id = id, .lane = 1, .priority = PRIORITY_DEFAULT};
     const struct {
-        uint64_t after, before, end, found;
+        uint64_t after, before, until_ms, found;
         int state;
         uint32_t running_count;
     } cases[] = {
@@ -91,8 +91,8 @@ static void an_idempotency_key_finds_its_job_only_within_the_other_filters(void 
         {.state = LIST_ANY, .after = id},
         {.state = LIST_ANY, .before = id + 1, .found = id},
         {.state = LIST_ANY, .before = id},
-        {.state = LIST_ANY, .end = id + 1, .found = id},
-        {.state = LIST_ANY, .end = id},
+        {.state = LIST_ANY, .until_ms = fx->wall_ms + 1, .found = id},
+        {.state = LIST_ANY, .until_ms = fx->wall_ms},
         {.state = JOB_RUNNING, .running_count = 1, .found = id},
         {.state = JOB_RUNNING},
         {.state = JOB_READY, .running_count = 1},
@@ -106,7 +106,8 @@ static void an_idempotency_key_finds_its_job_only_within_the_other_filters(void 
         op->list.before = cases[i].before;
         op->list.running = &running;
         op->list.running_count = cases[i].running_count;
-        op->list.search = (struct job_search){.key = slice_str("key"), .end = cases[i].end};
+        op->list.search =
+            (struct job_search){.key = slice_str("key"), .until_ms = cases[i].until_ms};
         if (commit_and_get_only_id(fx, op) != cases[i].found)
             fail_msg("case %zu", i);
     }

@@ -80,7 +80,7 @@ static bool matches(const struct op *op, const struct job_view *job)
             (op->list.state == LIST_PENDING && (state == JOB_READY || state == JOB_SCHEDULED))) &&
            access_selects(op->access, op->list.queue, op->list.kind, job->queue, job->kind) &&
            job->spec.retain_for_ms != op->list.search.except_retain_for_ms &&
-           (!op->list.search.ended || ended_ms >= op->list.search.since_ms);
+           (op->list.search.ended ? ended_ms : job->head.created_ms) >= op->list.search.since_ms;
 }
 
 static struct job_view all[JOBS];
