@@ -249,8 +249,7 @@ int cli_open_with(struct cli *cli, const struct muster_client_options *given)
     char why[512] = "";
     int error = muster_client_new(&options, &cli->client, why, sizeof why);
     if (error == MUSTER_EINVAL)
-        return cli_usage(cli, "", "%s: %s",
-                         cli->broker == cli->broker_unasked ? "MUSTER_BROKER" : "--broker", why);
+        return cli_usage(cli, "", "%s: %s", cli->broker_typed ? "--broker" : "MUSTER_BROKER", why);
     if (error)
         return cli_error(cli, error, "cannot start the client: %s", transport_error_text(error));
     cli_warn_of_list(cli, LIST_WAIT_MS);

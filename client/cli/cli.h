@@ -28,9 +28,9 @@ enum cli_exit {
 
 struct cli {
     const char *broker, *key, *server_key;
-    const char *broker_unasked; /* what `broker` points to unless --broker was typed */
-    const char *broker_of_up;   /* of the only `muster up` here; "": it stands by; NULL: none */
-    bool secured;               /* keys are used; known after cli_open() or cli_curve() */
+    bool broker_typed;        /* `broker` comes from --broker */
+    const char *broker_of_up; /* of the only `muster up` here; "": it stands by; NULL: none */
+    bool secured;             /* keys are used; known after cli_open() or cli_curve() */
     bool json, no_color, version, help;
     struct option_number timeout;
     bool terminal; /* stdout is one */

@@ -12,8 +12,6 @@
 #include "proto/base/text/nearest.h"
 #include "proto/settings/flags.h"
 
-static const char default_broker[] = MUSTER_DEFAULT_BROKER;
-
 /* The command line, split into options and other words. */
 struct line {
     char **words; /* without options and the command's name */
@@ -28,22 +26,33 @@ static void parse_environment(struct cli *cli, int argc, char **argv)
     /* Before anything else, so that errors in the words before it are JSON, too. */
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
         cli->json = cli->json || strcmp(argv[i], "--json") == 0;
-    const char *broker = getenv("MUSTER_BROKER");
-    cli->broker = cli->broker_unasked = broker && *broker ? broker : default_broker;
     cli->terminal = isatty(STDOUT_FILENO);
     cli->typed = argv;
     cli->typed_count = argc;
+}
+
+/* Like options_take(), but prints the error or warning. `command` is for the hint after an
+ * error. */
+static int take_option(const struct cli *cli, const char *command, const struct option_set *sets,
+                       size_t set_count, char **args, int count)
+{
+    char why[256];
+    int taken = options_take(sets, set_count, args, count, why, sizeof why);
+    if (taken < 0)
+        (void)cli_usage(cli, command, "%s", why);
+    else if (*why)
+        cli_remark(cli, "warning: %s", why);
+    return taken;
 }
 
 /* Reads the global options up to the command. */
 static int parse_before(struct cli *cli, struct line *l, int *at, int argc, char **argv)
 {
     const struct option_set sets[] = {{cli_global_rows, cli}};
-    char why[256];
     while (*at < argc) {
-        int taken = options_take(sets, 1, argv + *at, argc - *at, why, sizeof why);
+        int taken = take_option(cli, "", sets, 1, argv + *at, argc - *at);
         if (taken < 0)
-            return cli_usage(cli, "", "%s", why);
+            return EXIT_USAGE;
         if (taken == 0)
             break;
         *at += taken;
@@ -83,7 +92,6 @@ static int parse_command(struct cli *cli, struct line *l, int *at, int argc, cha
 static int parse_after(struct cli *cli, struct line *l, int at, int argc, char **argv)
 {
     const struct option_set sets[] = {{cli_global_rows, cli}, {l->command->body->rows, l->values}};
-    char why[256];
     bool only_words = false;
     while (at < argc) {
         if (!only_words && strcmp(argv[at], "--") == 0) {
@@ -91,9 +99,10 @@ static int parse_after(struct cli *cli, struct line *l, int at, int argc, char *
             at++;
             continue;
         }
-        int taken = only_words ? 0 : options_take(sets, 2, argv + at, argc - at, why, sizeof why);
+        int taken =
+            only_words ? 0 : take_option(cli, l->command->name, sets, 2, argv + at, argc - at);
         if (taken < 0)
-            return cli_usage(cli, l->command->name, "%s", why);
+            return EXIT_USAGE;
         if (taken == 0)
             l->words[l->count++] = argv[at++];
         else
@@ -131,13 +140,24 @@ static bool print_info(const struct cli *cli, const struct line *l)
     return true;
 }
 
+static void choose_broker(struct cli *cli, const struct cli_command *body)
+{
+    const char *variable = getenv("MUSTER_BROKER");
+    cli->broker_typed = cli->broker != NULL;
+    if (!cli->broker && variable && *variable)
+        cli->broker = variable;
+    if (cli->broker)
+        return;
+    cli->broker = MUSTER_DEFAULT_BROKER;
+    address_find_broker_of_up(cli, body->finds_up);
+}
+
 static int run_command(struct cli *cli, const struct line *l)
 {
     const struct cli_command *body = l->command->body;
     const char *no_color = getenv("NO_COLOR");
     cli->colour = cli->terminal && !cli->json && !cli->no_color && !(no_color && *no_color);
-    if (cli->broker == default_broker)
-        address_find_broker_of_up(cli, body->finds_up);
+    choose_broker(cli, body);
     int status = body->run(cli, l->values, l->words, l->count);
     if (status == EXIT_DONE) /* otherwise the error stays the last line */
         cli_warn_of_list(cli, 0);
@@ -162,8 +182,10 @@ static int run(struct cli *cli, struct line *l, int argc, char **argv)
     status = parse_command(cli, l, &at, argc, argv);
     if (status)
         return status < 0 ? EXIT_DONE : status;
-    if (l->command->body->raw && !l->help_word)
+    if (l->command->body->raw && !l->help_word) {
+        choose_broker(cli, l->command->body);
         return l->command->body->run(cli, NULL, argv + at, argc - at);
+    }
     status = parse_after(cli, l, at, argc, argv);
     if (status)
         return status;
@@ -186,6 +208,8 @@ int main(int argc, char **argv)
         line.words ? run(&cli, &line, argc, argv) : cli_error(&cli, MUSTER_ENOMEM, "out of memory");
     muster_client_destroy(&cli.client);
     free(line.words);
+    if (line.values)
+        options_free(&(struct option_set){line.command->body->rows, line.values});
     free(line.values);
     if ((fflush(stdout) || ferror(stdout)) && status == EXIT_DONE)
         status = cli_error(&cli, MUSTER_EIO, "cannot write the output");

@@ -14,6 +14,7 @@
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/timestamp.h"
+#include "proto/base/text/words.h"
 #include "proto/settings/option_hints.h"
 
 #define HELP_COLUMN 34
@@ -72,10 +73,28 @@ static int bad_text(const struct option_row *row, const char *reason, char *why,
     return -1;
 }
 
-static int set_number(struct option_number *to, uint64_t value)
+/* The warning does not repeat the values, since a key is secret. */
+static void warn_of_repeat(const struct option_row *row, char *why, size_t why_size)
 {
-    to->value = value;
-    to->given = true;
+    (void)snprintf(why, why_size, "--%s was given more than once; using only the last value",
+                   row->name);
+}
+
+static int set_text(const struct option_row *row, const char **to, const char *value, char *why,
+                    size_t why_size)
+{
+    if (*to && strcmp(*to, value) != 0)
+        warn_of_repeat(row, why, why_size);
+    *to = value;
+    return 0;
+}
+
+static int set_number(const struct option_row *row, struct option_number *to, uint64_t value,
+                      char *why, size_t why_size)
+{
+    if (to->given && to->value != value)
+        warn_of_repeat(row, why, why_size);
+    *to = (struct option_number){.value = value, .given = true};
     return 0;
 }
 
@@ -90,7 +109,7 @@ static int set_count(const struct option_row *row, struct option_number *to, con
     uint64_t number = strtoull(value, &end, 10);
     if (*end || number < row->min || number > row->max)
         return bad_value(row, value, wanted, why, why_size);
-    return set_number(to, number);
+    return set_number(row, to, number, why, why_size);
 }
 
 static int add_text(const struct option_row *row, struct option_texts *to, const char *value,
@@ -100,6 +119,40 @@ static int add_text(const struct option_row *row, struct option_texts *to, const
         return bad_text(row, "specified too many times", why, why_size);
     to->list[to->count++] = value;
     return 0;
+}
+
+static bool has_item(const char *list, struct slice item)
+{
+    for (struct slice other; item_take(&list, &other);)
+        if (slice_eq(other, item))
+            return true;
+    return false;
+}
+
+/* Returns false without memory. */
+static bool add_items(char **list, const char *items)
+{
+    if (!*list)
+        return (*list = strdup(items)) != NULL;
+    for (struct slice item; item_take(&items, &item);) {
+        char *longer;
+        if (has_item(*list, item))
+            continue;
+        if (asprintf(&longer, "%s,%.*s", *list, SLICE_FMT(item)) < 0)
+            return false;
+        free(*list);
+        *list = longer;
+    }
+    return true;
+}
+
+/* The clock is read once, so that "1h" means the same time wherever it appears. */
+static uint64_t command_time_ms(void)
+{
+    static uint64_t now_ms;
+    if (!now_ms)
+        now_ms = clock_wall_ms();
+    return now_ms;
 }
 
 static int set_value(const struct option_row *row, void *to, const char *value, char *why,
@@ -114,30 +167,30 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
     case OPTION_NAME:
         if (!name_valid(slice_str(value)))
             return bad_value(row, value, "a valid name: use " NAME_RULE, why, why_size);
-        *(const char **)to = value;
-        return 0;
+        return set_text(row, to, value, why, why_size);
     case OPTION_TEXT:
-        *(const char **)to = value;
-        return 0;
+        return set_text(row, to, value, why, why_size);
     case OPTION_TEXTS:
         return add_text(row, to, value, why, why_size);
+    case OPTION_LIST:
+        return add_items(to, value) ? 0 : bad_text(row, "out of memory", why, why_size);
     case OPTION_DURATION:
         if (duration_read(value, row->max ? row->max : UINT64_MAX, &number, reason))
             return bad_text(row, reason, why, why_size);
-        return set_number(to, number);
+        return set_number(row, to, number, why, why_size);
     case OPTION_SIZE:
         if (size_parse(value, &number))
             return bad_value(row, value, "a valid size; use a value such as 100, 64KiB or 1GiB",
                              why, why_size);
-        return set_number(to, number);
+        return set_number(row, to, number, why, why_size);
     case OPTION_TIME:
         if (time_read(value, &number, reason))
             return bad_text(row, reason, why, why_size);
-        return set_number(to, number);
+        return set_number(row, to, number, why, why_size);
     case OPTION_PAST:
-        if (relative_time_parse(value, clock_wall_ms(), &number, reason))
+        if (relative_time_parse(value, command_time_ms(), &number, reason))
             return bad_text(row, reason, why, why_size);
-        return set_number(to, number);
+        return set_number(row, to, number, why, why_size);
     case OPTION_COUNT:
         return set_count(row, to, value, why, why_size);
     }
@@ -147,6 +200,7 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
 int options_take(const struct option_set *sets, size_t set_count, char **args, int count, char *why,
                  size_t why_size)
 {
+    *why = '\0';
     if (!looks_like_option(args[0]))
         return 0;
     if (args[0][1] != '-') {
@@ -177,6 +231,13 @@ int options_take(const struct option_set *sets, size_t set_count, char **args, i
         words = 2;
     }
     return set_value(row, (char *)values + row->offset, value, why, why_size) ? -1 : words;
+}
+
+void options_free(const struct option_set *set)
+{
+    for (const struct option_row *row = set->rows; row && row->name; row++)
+        if (row->kind == OPTION_LIST)
+            free(*(char **)(void *)((char *)set->values + row->offset));
 }
 
 void options_print(const struct option_row *rows)

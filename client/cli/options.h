@@ -11,6 +11,7 @@ enum option_kind {
     OPTION_FLAG,     /* bool */
     OPTION_TEXT,     /* const char * */
     OPTION_TEXTS,    /* struct option_texts: may be repeated */
+    OPTION_LIST,     /* char *: items between commas; a repeat adds those that are new */
     OPTION_NAME,     /* const char *: a queue, kind or worker name */
     OPTION_DURATION, /* struct option_number, milliseconds */
     OPTION_COUNT,    /* struct option_number, min to max of the row */
@@ -48,9 +49,13 @@ struct option_set {
 
 /* Reads args[0] if it is an option in one of the sets (global ones first), with its value from the
  * same or the next word. Returns the number of words used, 0 if args[0] is not an option, or -1
- * with the error in `why`. */
+ * with the error in `why`. After an option, `why` is empty, or warns that another value was
+ * replaced. */
 int options_take(const struct option_set *sets, size_t set_count, char **args, int count, char *why,
                  size_t why_size);
+
+/* Frees what options_take() has allocated for the set. */
+void options_free(const struct option_set *set);
 
 /* Prints the rows of a table for --help. */
 void options_print(const struct option_row *rows);

@@ -12,11 +12,10 @@
 static int exec_with_global_options(struct cli *cli, const char *program, char **args, int count)
 {
     char timeout[DURATION_TEXT_BYTES];
-    const char *const before[][2] = {
-        {"--broker", cli->broker != cli->broker_unasked ? cli->broker : NULL},
-        {"--key", cli->key},
-        {"--server-key", cli->server_key},
-        {"--timeout", cli->timeout.given ? timeout : NULL}};
+    const char *const before[][2] = {{"--broker", cli->broker_typed ? cli->broker : NULL},
+                                     {"--key", cli->key},
+                                     {"--server-key", cli->server_key},
+                                     {"--timeout", cli->timeout.given ? timeout : NULL}};
     const size_t pairs = sizeof before / sizeof before[0];
     char **words = calloc((size_t)count + 2 * pairs + 2, sizeof *words);
     int at = 0;

@@ -21,7 +21,9 @@ static inline bool submit_has_plain_lines(const struct submit_values *v)
 /* JOB_OPTION() as a struct option_row, for values that begin with struct submit_values. */
 #define SUBMIT_OPTION_ROW(key, flag, KIND, member, place, unsaid, least, most, argument, about)    \
     {flag,                                                                                         \
-     JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG ? OPTION_FLAG : OPTION_TEXT,                       \
+     JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG      ? OPTION_FLAG                                 \
+     : JOB_OPTION_IS_##KIND == JOB_OPTION_IS_BATCHES ? OPTION_LIST                                 \
+                                                     : OPTION_TEXT,                                \
      argument,                                                                                     \
      about,                                                                                        \
      JOB_OPTION_IS_##KIND == JOB_OPTION_IS_FLAG                                                    \

@@ -94,7 +94,7 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
     up->app = count ? quote_as_shell_exec_command(words, count) : NULL;
     if (count && !up->app)
         return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
-    if (up->cli->broker != up->cli->broker_unasked)
+    if (up->cli->broker_typed)
         return cli_usage(up->cli, up_command_name(up),
                          "`muster %s` starts its own broker; to change its address, set `frontend` "
                          "under `broker` in " CONFIG_FILE_NAME,

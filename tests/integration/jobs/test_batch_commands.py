@@ -46,6 +46,18 @@ class Commands(Case):
             self.assertEqual(shown.get("result", shown), result)
         self.assertIn("\u202e", self.muster("batch", "results", "b").out)
 
+    def test_after_accumulates(self):
+        for name in "abc":
+            self.submit("other", "--batch", name)
+        for flags in ("--after=a --after=b,c", "--after a,b --after=b --after c,a",
+                      "--after=a --after=a --after=b --after=c"):
+            told = self.muster("submit", "report.send", *flags.split())
+            self.assertEqual((self.show(told.out.strip())["after"], told.err), (["a", "b", "c"], ""))
+        for flags in ["--after=a", "--after="], ["--after=a,"], ["--after=", "--after=a"]:
+            self.assertIn("must not be empty", self.muster("submit", "k", *flags, status=2).err)
+        many = [f"--after=batch{number}" for number in range(33)]
+        self.assertIn("more than 32", self.muster("submit", "k", *many, status=2).err)
+
     def test_from_the_import_to_the_report(self):
         self.muster("submit", "user.import", "--file=-", "--batch=import-17", "--keep-result",
                     stdin=USERS)
