@@ -23,7 +23,8 @@
 
 const struct option_row cli_global_rows[] = {
     {"broker", OPTION_TEXT, "ENDPOINT",
-     "the broker's frontend (default: $MUSTER_BROKER, otherwise " MUSTER_DEFAULT_BROKER ")",
+     "the broker's frontend (default: $MUSTER_BROKER, the broker of a `muster dev` in this "
+     "directory, or " MUSTER_DEFAULT_BROKER ")",
      offsetof(struct cli, broker), 0, 0},
     {"key", OPTION_TEXT, "FILE", "file containing your secret key ($MUSTER_KEY)",
      offsetof(struct cli, key), 0, 0},

@@ -7,7 +7,7 @@
 #include "client/cli/bench/bench.h"
 #include "client/cli/cli.h"
 #include "client/cli/commands.h"
-#include "client/cli/up/addresses.h"
+#include "client/cli/up/discovery.h"
 #include "proto/base/os/signals.h"
 #include "proto/base/text/nearest.h"
 #include "proto/settings/flags.h"
@@ -149,7 +149,7 @@ static void choose_broker(struct cli *cli, const struct cli_command *body)
     if (cli->broker)
         return;
     cli->broker = MUSTER_DEFAULT_BROKER;
-    address_find_broker_of_up(cli, body->finds_up);
+    discovery_find_broker(cli, body->finds_up);
 }
 
 static int run_command(struct cli *cli, const struct line *l)

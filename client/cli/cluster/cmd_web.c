@@ -7,8 +7,18 @@
 #include "client/cli/program_exec.h"
 #include "proto/base/text/text.h"
 
+/* Whether the words may have --config, which can be shortened. */
+static bool may_name_config_file(char **args, int count)
+{
+    for (int i = 0; i < count; i++)
+        if (strncmp(args[i], "-c", 2) == 0 || strncmp(args[i], "--c", 3) == 0)
+            return true;
+    return false;
+}
+
 /* Global options that were typed before the command's name are passed on. The program reads the
- * environment variables itself. */
+ * environment variables itself. The broker of `muster dev` goes into one, unless that could
+ * override a file's. */
 static int exec_with_global_options(struct cli *cli, const char *program, char **args, int count)
 {
     char timeout[DURATION_TEXT_BYTES];
@@ -21,6 +31,8 @@ static int exec_with_global_options(struct cli *cli, const char *program, char *
     int at = 0;
     if (!words)
         return cli_error(cli, MUSTER_ENOMEM, "out of memory");
+    if (!cli->broker_typed && !may_name_config_file(args, count))
+        (void)setenv("MUSTER_BROKER", cli->broker, 1);
     duration_format(cli->timeout.value, timeout);
     words[at++] = (char *)(uintptr_t)program;
     for (size_t i = 0; i < pairs; i++) {

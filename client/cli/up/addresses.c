@@ -6,10 +6,9 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
+#include "client/cli/up/discovery.h"
 #include "proto/base/map.h"
 #include "proto/base/os/log_line.h"
 #include "proto/conn/listen.h"
@@ -17,7 +16,6 @@
 #define WEB_PORT     7680
 #define WEB_ADDRESS  "127.0.0.1:7680"
 #define BROKER_PORTS 7670 /* the frontend's port; the backend and the feed have the next two */
-#define LABEL_BYTES  64
 
 const char *const socket_names[SOCKET_COUNT] = {"frontend", "backend", "feed"};
 
@@ -79,6 +77,11 @@ static bool is_port_in_use(unsigned port)
     return taken;
 }
 
+bool address_of_default_broker_is_in_use(void)
+{
+    return is_port_in_use(BROKER_PORTS);
+}
+
 /* The ports are checked here, because one --listen moves all of them, which the broker's own error
  * message would not say. */
 int addresses_check_ports_free(const struct up *up)
@@ -122,52 +125,6 @@ int address_listen_for_standby(struct up *up)
     return 0;
 }
 
-/* The label identifies the current directory, or the whole container by its root. */
-static void format_label(bool container, char ret[LABEL_BYTES])
-{
-    struct stat info = {0};
-    (void)stat(container ? "/" : ".", &info);
-    (void)snprintf(ret, LABEL_BYTES, "@muster-up-%d-%jx-%jx=", container, (uintmax_t)info.st_dev,
-                   (uintmax_t)info.st_ino);
-}
-
-/* The frontend goes into the name of an abstract socket, which stays open. Unlike a file, that
- * needs no writable directory, and ends with the process. */
-void address_publish_frontend(const char *frontend)
-{
-    static int fd = -1;
-    char label[LABEL_BYTES];
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
-    format_label(getpid() == 1, label);
-    size_t len = (size_t)snprintf(name.sun_path, sizeof name.sun_path, "%s%s", label, frontend);
-    name.sun_path[0] = '\0';
-    if (fd >= 0)
-        (void)close(fd);
-    fd = len < sizeof name.sun_path ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
-    if (fd >= 0)
-        (void)!bind(fd, (struct sockaddr *)&name, (socklen_t)(sizeof name.sun_family + len));
-}
-
-void address_find_broker_of_up(struct cli *cli, bool use)
-{
-    static char found[UP_ADDRESS_BYTES];
-    char line[UP_ADDRESS_BYTES], folder[LABEL_BYTES], container[LABEL_BYTES];
-    unsigned serving = 0;
-    FILE *sockets = fopen("/proc/net/unix", "re");
-    if (!sockets)
-        return;
-    format_label(false, folder);
-    format_label(true, container);
-    while (fgets(line, sizeof line, sockets))
-        if (strstr(line, folder) || strstr(line, container)) {
-            serving += sscanf(line, "%*[^=]=%200[^\n]", found) == 1;
-            cli->broker_of_up = serving > 1 ? NULL : found;
-        }
-    (void)fclose(sockets);
-    if (use && serving == 1 && !is_port_in_use(BROKER_PORTS))
-        cli->broker = found;
-}
-
 /* Copies the text that follows " KEY=" in the line, up to the next occurrence of `end`. */
 static void extract_key_value_from_line(const char *line, const char *key, const char *end,
                                         char ret[UP_ADDRESS_BYTES])
@@ -186,8 +143,7 @@ void addresses_parse_broker_line(struct up *up, const char *line)
     static const char *const ends[SOCKET_COUNT] = {" backend=", " feed=", "\n"};
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
         extract_key_value_from_line(line, socket_names[i], ends[i], up->endpoints[i]);
-    if (!up->dev)
-        address_publish_frontend(up->endpoints[SOCKET_FRONTEND]);
+    discovery_publish(up, up->endpoints[SOCKET_FRONTEND]);
 }
 
 void addresses_parse_web_line(struct up *up, const char *line)

@@ -14,16 +14,13 @@ const char *address_choose_for_broker_socket(const struct up *up, enum broker_so
                                              char room[UP_ADDRESS_BYTES]);
 /* Whether other hosts could connect to web. */
 bool address_of_web_is_public(const struct up *up);
+bool address_of_default_broker_is_in_use(void);
 /* Returns 0, or the exit status after reporting that one of the usual ports is taken. */
 int addresses_check_ports_free(const struct up *up);
 /* Returns the address, which may be NULL, or a copy in `room` with $PORT at its end replaced. */
 const char *address_expand_port(const char *address, char room[UP_ADDRESS_BYTES]);
 /* Opens up->listen_fd at web's address if it can. Returns 0 or the exit status. */
 int address_listen_for_standby(struct up *up);
-/* Lets commands in this directory or container find the frontend, which is "" for a standby. */
-void address_publish_frontend(const char *frontend);
-/* Sets cli->broker_of_up. With `use`, that becomes cli->broker, unless the usual broker runs. */
-void address_find_broker_of_up(struct cli *cli, bool use);
 
 /* These parse the addresses in a part's ready line, and store them in `up`. */
 void addresses_parse_broker_line(struct up *up, const char *line);

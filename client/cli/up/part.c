@@ -12,6 +12,7 @@
 
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/dev_log.h"
+#include "client/cli/up/discovery.h"
 #include "client/cli/up/part_args.h"
 #include "client/cli/up/waiting_jobs.h"
 #include "proto/base/os/clock.h"
@@ -161,7 +162,7 @@ void part_begin_standby(struct up *up)
          * must fail the deploy before that. */
         int status = part_check_settings(up);
         part_quit_on_error(up, status ? status : address_listen_for_standby(up));
-        address_publish_frontend("");
+        discovery_publish(up, "");
     }
     up->stood_by = true;
     if (!up->quitting)

@@ -54,8 +54,8 @@ static void announce_ready(struct up *up)
     if (up->dev)
         dev_print_env_variables(up);
     if (strcmp(up->endpoints[SOCKET_FRONTEND], MUSTER_DEFAULT_BROKER) != 0)
-        cli_note(up->cli, "to use other muster commands, set MUSTER_BROKER=%s",
-                 up->endpoints[SOCKET_FRONTEND]);
+        cli_note(up->cli, "to use other muster commands%s, set MUSTER_BROKER=%s",
+                 up->dev ? " outside this directory" : "", up->endpoints[SOCKET_FRONTEND]);
 }
 
 /* Whether the later parts must wait for this one. */

@@ -181,8 +181,9 @@ class Commands(UpCase):
         self.addCleanup(scheduler.kill)
         self.wait_printed(scheduler, ":7670")
 
-    def test_they_ignore_muster_dev(self):
-        self.start("dev", *ANY_PORT, before=self.enter)
+    def test_they_ignore_muster_dev_in_other_directories(self):
+        (self.folder / "blog").mkdir()
+        self.start("dev", *ANY_PORT, before=self.enter, cwd=self.folder / "blog")
         self.error_of("health")
 
     def test_they_recognize_a_standby(self):

@@ -1,0 +1,15 @@
+/* discovery.h: lets commands find the broker of a `muster up` or `muster dev` that runs in their
+ * directory. */
+#ifndef CLIENT_CLI_UP_DISCOVERY_H
+#define CLIENT_CLI_UP_DISCOVERY_H
+
+#include "client/cli/up/up.h"
+
+/* Publishes the frontend, which is "" for a standby, until the next call or the process's end. */
+void discovery_publish(const struct up *up, const char *frontend);
+/* Sets cli->broker to that of the nearest `muster dev` in or above the current directory. Without
+ * one, sets cli->broker_of_up; with `use_up`, that becomes cli->broker, unless the usual broker
+ * runs. */
+void discovery_find_broker(struct cli *cli, bool use_up);
+
+#endif
