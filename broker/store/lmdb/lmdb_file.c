@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "broker/store/engine/files.h"
+#include "proto/base/os/file.h"
 
 /* Network filesystems do not reliably support memory maps, or locks that are released when their
  * process ends. */
@@ -49,17 +50,14 @@ static const char *const names[] = {DATA_FILE, WAL_FILE, LMDB_LOCK_FILE, LOCK_FI
 static int check_access(const char *directory, const char *name, int mode, char *why,
                         size_t why_size)
 {
-    struct stat st;
     char path[FILE_PATH_BYTES];
     int error = file_path(path, directory, name, why, why_size);
     if (error || faccessat(AT_FDCWD, path, mode, AT_EACCESS) == 0 || errno == ENOENT)
         return error;
-    bool theirs = errno == EACCES && lstat(path, &st) == 0 && st.st_uid != geteuid();
+    bool denied = errno == EACCES;
     error = file_failed(why, why_size, "use", path);
-    size_t len = strlen(why);
-    if (theirs)
-        snprintf(why + len, why_size - len, " (it is owned by user %u): run chown -R %u %.150s",
-                 st.st_uid, geteuid(), directory);
+    if (denied)
+        (void)file_name_other_owner(path, directory, why, why_size);
     return error;
 }
 

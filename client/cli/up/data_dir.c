@@ -11,6 +11,7 @@
 
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/dev_log.h"
+#include "proto/base/os/file.h"
 #include "proto/base/text/words.h"
 #include "proto/settings/setting_table.h"
 
@@ -25,9 +26,14 @@ const char *data_dir_file_path(const struct up *up, const char *name, char ret[P
 
 static int report_write_error(const struct up *up, const char *path)
 {
-    return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EIO),
-                          "cannot write to %s: %s; choose another directory with --data", path,
-                          strerror(errno));
+    char why[PATH_MAX + 400];
+    bool denied = errno == EACCES;
+    (void)snprintf(why, sizeof why, "cannot write to %s: %s", path, strerror(errno));
+    if (denied && up->data)
+        (void)file_name_other_owner(path, up->data, why, sizeof why);
+    /* Only a directory that could not be created is certain to have no jobs. */
+    return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EIO), "%s%s", why,
+                          up->data ? "" : "; choose another directory with --data");
 }
 
 static int write_one_line_file(const struct up *up, const char *name, const char *text, mode_t mode)
@@ -78,7 +84,7 @@ static int lock_directory(struct up *up)
     if (up->lock_fd < 0)
         up->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (up->lock_fd < 0)
-        return report_write_error(up, up->data);
+        return report_write_error(up, access(up->data, W_OK | X_OK) ? up->data : path);
     if (flock(up->lock_fd, LOCK_EX | LOCK_NB) == 0) {
         if (up->options->standby && is_used_by_parts(up))
             return 0;

@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define READ_BYTES 65536
@@ -51,6 +53,21 @@ bool file_beside_program(const char *name, char ret[PATH_MAX])
     if (slash)
         memcpy(slash + 1, name, name_size);
     return slash != NULL;
+}
+
+bool file_name_other_owner(const char *path, const char *directory, char *why, size_t why_size)
+{
+    struct stat file;
+    struct passwd entry, *owner = NULL;
+    char room[1024];
+    size_t len = strlen(why);
+    if (lstat(path, &file) || file.st_uid == geteuid())
+        return false;
+    (void)getpwuid_r(file.st_uid, &entry, room, sizeof room, &owner);
+    (void)snprintf(why + len, why_size - len,
+                   " (it is owned by user %u%s%s): run chown -R %u %.150s", file.st_uid,
+                   owner ? ", " : "", owner ? owner->pw_name : "", geteuid(), directory);
+    return true;
 }
 
 const char *file_error_text(int error)

@@ -18,6 +18,9 @@ bool file_replace(const char *path, const struct buf *content, bool durable) MUS
 /* Makes a path from the running program's folder and `name`. Returns false if the folder is unknown
  * or the path too long. */
 bool file_beside_program(const char *name, char ret[PATH_MAX]) MUSTER_MUSTCHECK;
+/* If another user owns the file, appends that user to `why`, with the command
+ * that gives `directory` to ours. Returns whether it did. */
+bool file_name_other_owner(const char *path, const char *directory, char *why, size_t why_size);
 /* Why one of these failed, for people; before anything else changes errno. */
 const char *file_error_text(int error);
 

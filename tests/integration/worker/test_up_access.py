@@ -1,11 +1,15 @@
 """Who may use the HTTP API of `muster up` and `muster dev`, and what they say about it."""
+import os
 import re
+import shutil
 import urllib.error
 
 from lib.deploy import new_token
 from lib.main import main
+from lib.programs import bin_folder
 from lib.up import ANY_PORT, UpCase
 
+NOBODY = 65534
 PROXY = {"X-Forwarded-Host": "shop.example"}
 
 
@@ -37,6 +41,24 @@ class Access(UpCase):
                          "warn .*data/tokens is not in use.* other")
         self.assertNotIn("not in use", self.log_of_a_start(MUSTER_WEB_TOKENS="./data/tokens"))
         self.assertNotIn("not in use", self.log_of_a_start(MUSTER_WEB_ADMIN_TOKEN=new_token()))
+
+    def test_files_that_a_start_as_root_has_left(self):
+        if os.geteuid():
+            self.skipTest("only root can run a program as another user")
+        shutil.copytree(bin_folder(), self.folder / "bin")
+        self.folder.chmod(0o755)
+        self.log_of_a_start()
+        data = self.folder / "data"
+        service = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups",
+                   "bin/muster", "up", "--data=data", *ANY_PORT]
+        for file in data, data / "up.lock":
+            refused = self.cluster.start("service", service)
+            self.assertEqual(refused.wait(), 1)
+            self.assertIn(f"{file}: Permission denied (it is owned by user 0, root)", refused.log())
+            self.assertNotIn("another directory", refused.log())
+            os.chown(data, NOBODY, NOBODY)
+        self.paste(re.search("run (chown .*)", refused.log())[1])
+        self.wait_ready(self.cluster.start("service", service))
 
     def test_unknown_variables(self):
         log = self.log_of_a_start(
