@@ -9,6 +9,7 @@
 #include "broker/run/broker.h"
 #include "broker/run/config/options.h"
 #include "broker/run/offline.h"
+#include "broker/run/preflight.h"
 #include "broker/run/probe.h"
 #include "broker/run/resources.h"
 #include "broker/run/start.h"
@@ -41,10 +42,12 @@ static void warn_of_variable(const char *name, const char *nearest)
               LOG_FIELDS(log_text("variable", name), log_text("nearest", nearest)));
 }
 
-static int run(const struct config *config)
+static int run(const struct config *config, bool only_check)
 {
     log_setup((enum log_level)config->log_level, (enum log_format)config->log_format);
     config_stray_variables(warn_of_variable);
+    if (only_check)
+        return preflight_only_check(config);
     resources_raise_descriptors(false);
     if (config->key)
         (void)prctl(PR_SET_DUMPABLE, 0); /* a core dump would contain the secret key */
@@ -69,8 +72,8 @@ int main(int argc, char **argv)
     notify_open();
     enum options_verdict verdict = options_read(&config, argc, argv);
     int status = verdict == OPTIONS_DONE ? EXIT_STOPPED : EXIT_USAGE;
-    if (verdict == OPTIONS_RUN)
-        status = run(&config);
+    if (verdict == OPTIONS_RUN || verdict == OPTIONS_CHECK)
+        status = run(&config, verdict == OPTIONS_CHECK);
     else if (verdict == OPTIONS_VERIFY)
         status = offline_verify(config.data);
     else if (verdict == OPTIONS_COMPACT)

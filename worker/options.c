@@ -8,6 +8,7 @@
 
 #include "proto/base/limits.h"
 #include "proto/conn/curve.h"
+#include "proto/conn/listen.h"
 #include "proto/settings/program_options.h"
 #include "proto/settings/setting_name.h"
 #include "worker/app/app.h"
@@ -81,6 +82,7 @@ static void refuse(const char *with_flags, const char *with_keys)
 static void check_app(const struct config *c)
 {
     const char *token = getenv(APP_TOKEN_VARIABLE);
+    char why[512];
 
     if (!!c->exec_count + !!c->app + !!c->app_listen > 1)
         refuse("--app, --app-listen and --exec/--serve are mutually exclusive; start a separate "
@@ -100,6 +102,9 @@ static void check_app(const struct config *c)
                "`max-memory` applies only to a COMMAND (`app`)");
     if (c->app_listen && (!token || !*token))
         refuse("--app-listen" NEEDS_SECRET, "`app-listen`" NEEDS_SECRET);
+    if (c->app_listen && c->only_check &&
+        listen_check(&(struct listen_options){.address = c->app_listen}, why, sizeof why))
+        program_exit_usage_error(&program, why);
 }
 
 /* An application's hello may add to both, and is checked when it comes. */

@@ -2,11 +2,16 @@
  * brokers on one host may share their ports, and a floating address may arrive later. */
 #include "broker/run/preflight.h"
 
+#include <libgen.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "broker/net/bind_check.h"
+#include "broker/net/ipc_file.h"
 #include "broker/run/broker.h"
-#include "broker/store/engine/files.h"
+#include "broker/store/backup/other_store.h"
+#include "broker/store/lmdb/lmdb_file.h"
+#include "broker/store/pg/pg.h"
 
 static const char *const names[PREFLIGHT_ENDPOINTS] = {"frontend", "backend", "feed"};
 
@@ -18,17 +23,29 @@ static int fail(const char *name, const char *why)
     return EXIT_BIND;
 }
 
+/* Opening the store creates that directory. The two paths may be spelled differently, so only the
+ * last names are compared. */
+static bool is_in_future_data_directory(const char *endpoint, const char *data)
+{
+    char socket[FILE_PATH_BYTES], directory[FILE_PATH_BYTES];
+    if (!ipc_file_path(endpoint) || !data || access(data, F_OK) == 0)
+        return false;
+    snprintf(socket, sizeof socket, "%s", ipc_file_path(endpoint));
+    snprintf(directory, sizeof directory, "%s", data);
+    return strcmp(basename(dirname(socket)), basename(directory)) == 0;
+}
+
 int preflight_check(struct preflight *ret, const struct config *c)
 {
     const char *const endpoints[PREFLIGHT_ENDPOINTS] = {c->frontend, c->backend, c->feed};
     struct addresses found[PREFLIGHT_ENDPOINTS] = {0};
-    /* ipc:// sockets may be in the data directory. Opening the store reports any error. */
-    char ignored[PREFLIGHT_REASON_BYTES];
-    (void)!folder_create(c->data, ignored, sizeof ignored);
     for (size_t i = 0; i < PREFLIGHT_ENDPOINTS; i++) {
         char *why = ret->reasons[i];
-        why[0] = '\0';
         int error = bind_check(endpoints[i], &found[i], why, PREFLIGHT_REASON_BYTES);
+        if (!error || is_in_future_data_directory(endpoints[i], c->data)) {
+            why[0] = '\0';
+            error = 0;
+        }
         if (error == MUSTER_EIO)
             return fail(names[i], why);
         ret->missing[i] = error == MUSTER_ENOTFOUND ? endpoints[i] : NULL;
@@ -43,6 +60,27 @@ int preflight_check(struct preflight *ret, const struct config *c)
         }
     }
     return EXIT_NOT_YET;
+}
+
+static int check_store(const struct config *c, char *why, size_t why_size)
+{
+    int error = c->store ? pg_check_address(c->store, why, why_size) : 0;
+    if (!error && c->data)
+        error = lmdb_file_check_directory(c->data, CLAIM_WRITE, why, why_size);
+    if (!error && c->data && !c->store && !c->new_store)
+        error = other_store_check_embedded(c->data, why, why_size);
+    return error;
+}
+
+int preflight_only_check(const struct config *c)
+{
+    struct preflight p;
+    char why[2 * PREFLIGHT_REASON_BYTES];
+    int status = check_store(c, why, sizeof why) ? fail("store", why) : preflight_check(&p, c);
+    for (size_t i = 0; i < PREFLIGHT_ENDPOINTS && status == EXIT_NOT_YET; i++)
+        if (p.missing[i] && !c->store)
+            status = fail(names[i], p.reasons[i]);
+    return status == EXIT_NOT_YET ? EXIT_STOPPED : EXIT_USAGE;
 }
 
 void preflight_warn(const struct preflight *p)

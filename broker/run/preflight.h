@@ -1,5 +1,5 @@
-/* preflight.h: checks the endpoints of a broker that may become a standby. It binds them only when
- * it takes over, which is too late to find out that they are wrong. */
+/* preflight.h: checks settings before they are used: for --only-check, and for a broker that may
+ * become a standby, which binds its endpoints only when it takes over. */
 #ifndef BROKER_RUN_PREFLIGHT_H
 #define BROKER_RUN_PREFLIGHT_H
 
@@ -16,6 +16,9 @@ struct preflight {
 
 /* Returns EXIT_NOT_YET, or the exit status after logging why a takeover is certain to fail. */
 int preflight_check(struct preflight *ret, const struct config *c);
+/* Checks all that needs neither the database nor the lock, and changes nothing. c->data may be
+ * NULL. Returns the exit status, after logging any error. */
+int preflight_only_check(const struct config *c);
 /* Logs the problems that may go away with the active broker. */
 void preflight_warn(const struct preflight *p);
 /* Whether this host still lacks one of the addresses. May wait for a name server. */

@@ -15,6 +15,7 @@
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/notify.h"
 #include "proto/base/os/signals.h"
+#include "proto/conn/listen.h"
 #include "proto/settings/program_options.h"
 
 #define STATUS_ERROR 1
@@ -78,6 +79,23 @@ static int serve(struct web *w, int signal_fd, char *why, size_t why_size)
     return error ? error : web_run(w, signal_fd, why, why_size);
 }
 
+/* An address that this host lacks is not a usage error, since it may arrive at a failover. */
+static int check_listen_address(struct web *w, char *why, size_t why_size)
+{
+    const struct listen_options where = {
+        .address = w->options.listen, .check = admission_check_listen_address, .user = w};
+    int error = listen_check(&where, why, why_size);
+    return !error || error == MUSTER_ENOTFOUND ? error : MUSTER_EINVAL;
+}
+
+static int check_or_serve(struct web *w, int signal_fd, char *why, size_t why_size)
+{
+    if (w->options.only_check)
+        return check_listen_address(w, why, why_size);
+    int error = open_http_server(w, why, why_size);
+    return error ? error : serve(w, signal_fd, why, why_size);
+}
+
 int main(int argc, char **argv)
 {
     struct web web = {0};
@@ -100,8 +118,7 @@ int main(int argc, char **argv)
     int error = admission_load_tokens(&web, why, sizeof why);
     bool wrong_tokens = error != 0;
     error = error ? error : zones_new(&web.zones, NULL);
-    error = error ? error : open_http_server(&web, why, sizeof why);
-    error = error ? error : serve(&web, signal_fd, why, sizeof why);
+    error = error ? error : check_or_serve(&web, signal_fd, why, sizeof why);
     if (error)
         fprintf(stderr, "muster-web: %s\n", *why ? why : err_text(error));
     http_free(&web.http);

@@ -114,14 +114,13 @@ void options_read(int argc, char **argv, struct options *ret)
     warn_of_unknown_variables();
     normalize_base_path(ret);
     check_curve_keys(ret);
-    if (ret->only_check)
-        exit(EXIT_SUCCESS);
 }
 
 char *options_data_dir(const struct options *o)
 {
     const char *state = getenv("STATE_DIRECTORY");
-    if (o->standby) /* The directory may still belong to the server that it will replace. */
+    if (o->standby ||
+        o->only_check) /* The directory may still belong to the server that it will replace. */
         return NULL;
     if (o->data)
         return strdup(o->data);

@@ -40,13 +40,13 @@ static int parse_listen_address(const char *address, struct listen_address *ret)
     return 0;
 }
 
-static int bind_and_listen(const struct addrinfo *a)
+static int bind_socket(const struct addrinfo *a, bool listens)
 {
     int on = 1, fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return -1;
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (bind(fd, a->ai_addr, a->ai_addrlen) || listen(fd, BACKLOG)) {
+    if (bind(fd, a->ai_addr, a->ai_addrlen) || (listens && listen(fd, BACKLOG))) {
         int error = errno;
         (void)close(fd);
         errno = error;
@@ -67,40 +67,73 @@ static void format_bound_url(int fd, const char *scheme, const char *host, char 
                    strcmp(host, "*") == 0 ? "0.0.0.0" : host, is_ipv6 ? "]" : "", port);
 }
 
-int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t url_size,
-              char *why, size_t why_size)
+/* Parses, resolves and checks the address. Without an error, the caller frees *ret_found. */
+static int resolve(const struct listen_options *o, struct listen_address *ret,
+                   struct addrinfo **ret_found, char *why, size_t why_size)
 {
-    const char *address = o->address;
-    struct listen_address listen_address;
-    struct addrinfo *found,
-        hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-    if (parse_listen_address(address, &listen_address)) {
+    const struct addrinfo hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV,
+                                   .ai_socktype = SOCK_STREAM};
+    if (parse_listen_address(o->address, ret)) {
         (void)snprintf(why, why_size,
                        "invalid address \"%.200s\": use HOST:PORT, such as 127.0.0.1:7680, with * "
                        "for any free port",
-                       address);
+                       o->address);
         return MUSTER_EINVAL;
     }
-    int error = getaddrinfo(strcmp(listen_address.host, "*") == 0 ? NULL : listen_address.host,
-                            listen_address.port, &hints, &found);
+    int error =
+        getaddrinfo(strcmp(ret->host, "*") == 0 ? NULL : ret->host, ret->port, &hints, ret_found);
     if (error) {
-        (void)snprintf(why, why_size, "listen %.200s: %s", address, gai_strerror(error));
+        (void)snprintf(why, why_size, "listen %.200s: %s", o->address, gai_strerror(error));
         return error == EAI_AGAIN ? MUSTER_EIO : MUSTER_EINVAL; /* no name server answers yet */
     }
-    error = o->check ? o->check(o->user, found->ai_addr, why, why_size) : 0;
-    *ret_fd = error ? -1 : o->inherited_fd ? o->inherited_fd : bind_and_listen(found);
-    bool in_use = !error && *ret_fd < 0 && errno == EADDRINUSE;
-    if (in_use)
-        (void)snprintf(
-            why, why_size,
-            "cannot listen on %.200s: %s; choose another port with %s, such as 127.0.0.1:*",
-            address, strerror(errno), o->flag);
-    else if (!error && *ret_fd < 0)
-        (void)snprintf(why, why_size, "cannot listen on %.200s: %s", address, strerror(errno));
-    else if (!error)
-        format_bound_url(*ret_fd, o->scheme, listen_address.host, ret_url, url_size);
-    freeaddrinfo(found);
+    error = o->check ? o->check(o->user, (*ret_found)->ai_addr, why, why_size) : 0;
+    if (error)
+        freeaddrinfo(*ret_found);
+    return error;
+}
+
+static int explain_bind_error(const struct listen_options *o, int error, char *why, size_t why_size)
+{
+    if (error != EADDRINUSE) {
+        (void)snprintf(why, why_size, "cannot listen on %.200s: %s", o->address, strerror(error));
+        return error == EADDRNOTAVAIL ? MUSTER_ENOTFOUND : MUSTER_EIO;
+    }
+    (void)snprintf(why, why_size,
+                   "cannot listen on %.200s: %s; choose another port with %s, such as 127.0.0.1:*",
+                   o->address, strerror(error), o->flag);
+    return MUSTER_EINUSE;
+}
+
+int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t url_size,
+              char *why, size_t why_size)
+{
+    struct listen_address address;
+    struct addrinfo *found;
+    int error = resolve(o, &address, &found, why, why_size);
     if (error)
         return error;
-    return *ret_fd >= 0 ? 0 : in_use ? MUSTER_EINUSE : MUSTER_EIO;
+    *ret_fd = o->inherited_fd ? o->inherited_fd : bind_socket(found, true);
+    if (*ret_fd < 0)
+        error = explain_bind_error(o, errno, why, why_size);
+    else
+        format_bound_url(*ret_fd, o->scheme, address.host, ret_url, url_size);
+    freeaddrinfo(found);
+    return error;
+}
+
+/* A socket that never listens does not keep another process from the port. */
+int listen_check(const struct listen_options *o, char *why, size_t why_size)
+{
+    struct listen_address address;
+    struct addrinfo *found;
+    int error = resolve(o, &address, &found, why, why_size);
+    if (error)
+        return error;
+    int fd = bind_socket(found, false);
+    if (fd >= 0)
+        (void)close(fd);
+    else if (errno != EADDRINUSE)
+        error = explain_bind_error(o, errno, why, why_size);
+    freeaddrinfo(found);
+    return error;
 }

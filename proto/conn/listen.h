@@ -19,8 +19,11 @@ struct listen_options {
 };
 
 /* Opens a listening socket that does not block. Returns 0 with the socket and its URL, or
- * MUSTER_EINVAL, MUSTER_EINUSE or MUSTER_EIO with `why`. */
+ * MUSTER_EINVAL, MUSTER_EINUSE, MUSTER_ENOTFOUND (not this host's address) or MUSTER_EIO with
+ * `why`. */
 int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t url_size,
               char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Returns what listen_at() would, but opens nothing, and accepts a port that is in use. */
+int listen_check(const struct listen_options *o, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

@@ -10,6 +10,7 @@
 #include "broker/store/pg/pg.h"
 #include "proto/base/text/text.h"
 #include "proto/settings/flags.h"
+#include "proto/settings/setting_name.h"
 
 #define WHY_BYTES 640
 
@@ -191,9 +192,9 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
     }
     if (gather(c, &flags, given[CODE_CHECK] ? given[CODE_CHECK] : given[CODE_CONFIG]))
         return OPTIONS_WRONG;
-    if (given[CODE_ONLY_CHECK])
-        return check_keys(c) ? OPTIONS_WRONG : OPTIONS_DONE;
-    if (given[CODE_CHECK]) {
+    if (given[CODE_ONLY_CHECK] && getenv(UNDER_UP_VARIABLE)) /* its start may have a --data */
+        return check_keys(c) ? OPTIONS_WRONG : OPTIONS_CHECK;
+    if (given[CODE_CHECK] && !given[CODE_ONLY_CHECK]) {
         if (check_keys(c))
             return OPTIONS_WRONG;
         printf("%s: ok\n", given[CODE_CHECK]);
@@ -203,6 +204,8 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
         complain(why);
         return OPTIONS_WRONG;
     }
+    if (given[CODE_ONLY_CHECK])
+        return check_keys(c) ? OPTIONS_WRONG : OPTIONS_CHECK;
     c->restore = given[CODE_RESTORE];
     if (check_task(c, &flags))
         return OPTIONS_WRONG;

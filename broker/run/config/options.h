@@ -6,6 +6,7 @@
 
 enum options_verdict {
     OPTIONS_RUN,     /* start with the settings */
+    OPTIONS_CHECK,   /* check that it could start with them */
     OPTIONS_VERIFY,  /* check c->data */
     OPTIONS_COMPACT, /* compact the data file in c->data */
     OPTIONS_SALVAGE, /* save what can be read of c->data */

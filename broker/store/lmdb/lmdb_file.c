@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <stdio.h>
@@ -23,7 +24,7 @@
 
 /* Network filesystems do not reliably support memory maps, or locks that are released when their
  * process ends. */
-static const char *network_filesystem(int fd)
+static const char *network_filesystem(const char *path)
 {
     static const struct {
         uint32_t magic;
@@ -34,7 +35,7 @@ static const char *network_filesystem(int fd)
                  {0x47504653, "GPFS"}, {0x7461636F, "OCFS2"}, {0x564C, "NCP"},
                  {0x01161970, "GFS2"}};
     struct statfs fs;
-    if (fstatfs(fd, &fs) != 0)
+    if (statfs(path, &fs) != 0)
         return NULL;
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
         if ((uint32_t)fs.f_type == known[i].magic)
@@ -61,13 +62,27 @@ static int check_access(const char *directory, const char *name, int mode, char 
     return error;
 }
 
-static int check_all_access(const char *directory, enum claim_mode mode, char *why, size_t why_size)
+int lmdb_file_check_directory(const char *directory, enum claim_mode mode, char *why,
+                              size_t why_size)
 {
+    char copy[FILE_PATH_BYTES], *existing = copy;
     int wanted = mode == CLAIM_READ ? R_OK : R_OK | W_OK;
     int error = check_access(directory, "", wanted | X_OK, why, why_size);
     for (size_t i = 0; i < NAME_COUNT && !error; i++)
         error = check_access(directory, names[i], wanted, why, why_size);
-    return error;
+    if (error)
+        return error;
+    snprintf(copy, sizeof copy, "%s", directory);
+    while (mode == CLAIM_WRITE && access(existing, F_OK) != 0 && strcmp(existing, ".") != 0)
+        existing = dirname(existing);
+    if (mode == CLAIM_WRITE && faccessat(AT_FDCWD, existing, W_OK | X_OK, AT_EACCESS) != 0)
+        return file_failed(why, why_size, "create the directory", directory);
+    const char *network = network_filesystem(existing);
+    if (network)
+        snprintf(why, why_size,
+                 "%s is on %s, a network filesystem: use a directory on a local disk", directory,
+                 network);
+    return network ? MUSTER_EINVAL : 0;
 }
 
 void lmdb_file_hand_over(const char *directory)
@@ -196,23 +211,15 @@ int lmdb_file_claim(const char *directory, enum claim_mode mode, int *ret_fd, ch
 {
     int error = mode == CLAIM_READ ? 0 : folder_create(directory, why, why_size);
     if (!error)
-        error = check_all_access(directory, mode, why, why_size);
+        error = lmdb_file_check_directory(directory, mode, why, why_size);
     if (error)
         return error;
     int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return file_failed(why, why_size, "open", directory);
-    const char *network = network_filesystem(fd);
-    if (network) {
-        snprintf(why, why_size,
-                 "%s is on %s, a network filesystem: use a directory on a local disk", directory,
-                 network);
-        error = MUSTER_EINVAL;
-    } else {
-        if (mode == CLAIM_WRITE)
-            write_in_place(fd);
-        error = take_lock(fd, directory, mode, ret_fd, why, why_size);
-    }
+    if (mode == CLAIM_WRITE)
+        write_in_place(fd);
+    error = take_lock(fd, directory, mode, ret_fd, why, why_size);
     close(fd);
     if (!error)
         lmdb_file_hand_over(directory);

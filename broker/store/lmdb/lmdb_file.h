@@ -21,6 +21,9 @@ enum claim_mode {
  * may not use the files). */
 int lmdb_file_claim(const char *directory, enum claim_mode mode, int *ret_fd, char *why,
                     size_t why_size) MUSTER_MUSTCHECK;
+/* The checks of lmdb_file_claim(), without creating or locking anything. */
+int lmdb_file_check_directory(const char *directory, enum claim_mode mode, char *why,
+                              size_t why_size) MUSTER_MUSTCHECK;
 /* If root has created files in another user's directory, makes that user their owner, so that the
  * broker can use them. */
 void lmdb_file_hand_over(const char *directory);

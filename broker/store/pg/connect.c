@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "broker/store/pg/db.h"
+#include "broker/store/pg/pg.h"
 #include "proto/base/os/ca_file.h"
 
 #define PROBE_ROUNDS  16
@@ -180,14 +181,20 @@ static bool has_option(const PQconninfoOption *options, const char *keyword, con
     return found && strcmp(found, value) == 0;
 }
 
-/* Returns the options that the address, a service file and the environment yield together. libpq
- * shows them only for a connection, so this starts one that an invalid value stops before it uses
- * the network. The password keeps it from reading the passfile. */
-static PQconninfoOption *resolve_options(const char *address)
+/* Starts a connection that an invalid value stops before it uses the network. The password keeps it
+ * from reading the passfile. */
+static PGconn *start_offline(const char *address)
 {
     const char *const keys[] = {"dbname", "password", "target_session_attrs", NULL};
     const char *const values[] = {address, "unused", "invalid", NULL};
-    PGconn *conn = PQconnectStartParams(keys, values, 1);
+    return PQconnectStartParams(keys, values, 1);
+}
+
+/* Returns the options that the address, a service file and the environment yield together. libpq
+ * shows them only for a connection. */
+static PQconninfoOption *resolve_options(const char *address)
+{
+    PGconn *conn = start_offline(address);
     PQconninfoOption *options = PQconninfo(conn);
     PQfinish(conn);
     return options;
@@ -218,6 +225,38 @@ static int find_system_roots(struct db *db, const char **ret_path)
     if (problem)
         snprintf(db->error, sizeof db->error, "PostgreSQL: sslrootcert=system: %s", problem);
     return problem ? MUSTER_EDENIED : 0;
+}
+
+/* ---- checking without connecting ---- */
+
+/* libpq checks the options in turn, and gets to our invalid one only if the others are valid. It
+ * looks at the port later. */
+static int check_option_values(struct db *db)
+{
+    PGconn *conn = start_offline(db->address);
+    const char *text = PQerrorMessage(conn), *port = PQport(conn);
+    bool valid = strstr(text, "target_session_attrs") != NULL;
+    if (valid && port &&
+        (port[strspn(port, "0123456789, ")] || strtoul(port, NULL, 10) > UINT16_MAX)) {
+        text = "the port must be a number up to 65535";
+        valid = false;
+    }
+    if (!valid)
+        format_redacted_error(db, "invalid address: ", text, is_password_misparsed(db->address),
+                              "");
+    PQfinish(conn);
+    return valid ? 0 : MUSTER_ENOTFOUND;
+}
+
+int pg_check_address(const char *address, char *why, size_t why_size)
+{
+    struct db db = {.address = address};
+    const char *roots;
+    int error = check_connection_string(&db);
+    error = error ? error : find_system_roots(&db, &roots);
+    error = error ? error : check_option_values(&db);
+    snprintf(why, why_size, "%s", db.error);
+    return error;
 }
 
 /* ---- connecting ---- */

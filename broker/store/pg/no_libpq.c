@@ -53,6 +53,12 @@ int pg_export_shard(const struct pg_move *m, char *why, size_t why_size)
     return report_no_libpq(why, why_size);
 }
 
+int pg_check_address(const char *address, char *why, size_t why_size)
+{
+    (void)address;
+    return report_no_libpq(why, why_size);
+}
+
 bool pg_has_password(const char *address)
 {
     (void)address;

@@ -58,6 +58,9 @@ int pg_import_shard(const struct pg_move *m, char *why, size_t why_size) MUSTER_
  * from the database. Errors as above; MUSTER_EINVAL: the directory has jobs, the database has
  * none, or jobs from SQL wait. */
 int pg_export_shard(const struct pg_move *m, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Checks a connection string without using the network. Returns MUSTER_ENOTFOUND or MUSTER_EDENIED
+ * with `why`. */
+int pg_check_address(const char *address, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Whether a connection string contains a password, or another value that libpq calls secret. */
 bool pg_has_password(const char *address);
 

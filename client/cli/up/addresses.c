@@ -11,6 +11,7 @@
 #include "client/cli/up/discovery.h"
 #include "proto/base/map.h"
 #include "proto/base/os/log_line.h"
+#include "proto/conn/endpoint_parse.h"
 #include "proto/conn/listen.h"
 
 #define WEB_PORT     7680
@@ -49,13 +50,33 @@ bool address_of_web_is_public(const struct up *up)
            !starts_with(address, "[::1]:");
 }
 
+static bool is_any_host(const char *host)
+{
+    return strcmp(host, "*") == 0 || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
+}
+
+const char *address_find_socket_on_web_port(const struct up *up)
+{
+    char text[UP_ADDRESS_BYTES];
+    struct host_port web, own;
+    (void)snprintf(text, sizeof text, "tcp://%s", web_listen_address(up));
+    if (!host_port_split(text, &web) || !strtoul(web.port, NULL, 10))
+        return NULL;
+    for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
+        if (configured_endpoint(up, i) && host_port_split(configured_endpoint(up, i), &own) &&
+            strcmp(own.port, web.port) == 0 &&
+            (strcmp(own.host, web.host) == 0 || is_any_host(own.host) || is_any_host(web.host)))
+            return socket_names[i];
+    return NULL;
+}
+
 /* An abstract socket leaves no file behind, and works however long the directory's path is. */
 const char *address_choose_for_broker_socket(const struct up *up, enum broker_socket socket,
                                              char room[UP_ADDRESS_BYTES])
 {
     if (*up->endpoints[socket])
         return up->endpoints[socket];
-    if (!up->data || configured_endpoint(up, socket) || web_has_default_port(up))
+    if (configured_endpoint(up, socket) || web_has_default_port(up))
         return NULL;
     (void)snprintf(room, UP_ADDRESS_BYTES, "ipc://@muster-%08" PRIx32 "-%s",
                    (uint32_t)hash_bytes(slice_str(up->data)), socket_names[socket]);

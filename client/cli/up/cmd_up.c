@@ -4,6 +4,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/up/addresses.h"
+#include "client/cli/up/conflicts.h"
 #include "client/cli/up/data_dir.h"
 #include "client/cli/up/dev.h"
 #include "client/cli/up/part.h"
@@ -69,15 +70,6 @@ static char *quote_as_shell_exec_command(char **words, int count)
     return command;
 }
 
-/* Whether the broker has a key, but its clients have none. They would wait forever for an
- * answer. */
-static bool clients_lack_key(const struct up *up)
-{
-    return config_file_env_or_value(&up->config, SECTION_BROKER, "key", "MUSTERD_KEY") &&
-           !up->cli->key &&
-           !config_file_env_or_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
-}
-
 /* Whether the word names a source file instead of a command, as in `muster dev jobs.ts`. */
 static bool is_non_executable_local_file(const char *word)
 {
@@ -104,12 +96,12 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
         dev_read_and_watch_config(up);
     else if (!config_file_read(&up->config, up->cli, false))
         return EXIT_USAGE;
-    if (clients_lack_key(up))
-        return cli_error(up->cli, MUSTER_EINVAL,
-                         "the broker has a key configured, so the other components need keys too; "
-                         "set `key` and `server-key` under `web` and `worker` in %s",
-                         up->config.path);
-    return up->options->only_check ? part_check_settings(up) : data_dir_open(up);
+    if (up->options->only_check) {
+        int status = data_dir_check(up);
+        return status ? status : part_check_settings(up);
+    }
+    int status = conflicts_check(up);
+    return status ? status : data_dir_open(up);
 }
 
 static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool dev, char **words,

@@ -97,3 +97,12 @@ const char *config_file_web_public_url(const struct config_file *c)
 {
     return config_file_env_or_value(c, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
 }
+
+void config_file_client_keys(const struct config_file *c, const struct cli *cli,
+                             const char **ret_key, const char **ret_server_key)
+{
+    *ret_key = cli->key ? cli->key : config_file_env_or_value(c, SECTION_WEB, "key", "MUSTER_KEY");
+    *ret_server_key = cli->server_key ? cli->server_key
+                                      : config_file_env_or_value(c, SECTION_WEB, "server-key",
+                                                                 "MUSTER_SERVER_KEY");
+}

@@ -114,25 +114,51 @@ static int create_and_lock_directory(struct up *up, const char *path)
     return up->data ? data_dir_claim(up) : report_write_error(up, path);
 }
 
-/* `muster dev` does not use the data directory in muster.yaml, which is meant for production. */
-int data_dir_open(struct up *up)
+/* Sets *ret to the directory that was asked for, or NULL. Returns 0 or the exit status. `muster
+ * dev` does not use the one in muster.yaml, which is meant for production. */
+static int find_configured_path(const struct up *up, const char **ret)
 {
     const char *path = up->options->data;
-    char *usual = NULL, why[200];
-    if (!path && up->dev) {
-        int status = create_and_lock_directory(up, DEV_DATA);
-        return status ? status : write_one_line_file(up, ".gitignore", "*", 0644);
-    }
-    if (!path)
+    if (!path && !up->dev)
         path = config_file_env_or_value(&up->config, SECTION_BROKER, "data", "MUSTERD_DATA");
+    *ret = path && *path ? path : NULL;
     if (path && *path == '~')
         return cli_error(up->cli, MUSTER_EINVAL,
                          "data directory %s: use the full path instead of ~", path);
-    if (path && *path)
-        return create_and_lock_directory(up, path);
+    return 0;
+}
+
+/* The broker checks the directory itself. */
+int data_dir_check(struct up *up)
+{
+    char lock[PATH_MAX];
+    const char *path;
+    int status = find_configured_path(up, &path);
+    if (status || !path)
+        return status;
+    up->data = strdup(path);
+    if (!up->data)
+        return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
+    if (access(data_dir_file_path(up, LOCK_FILE, lock), F_OK) || !access(lock, R_OK | W_OK))
+        return 0;
+    (void)report_write_error(up, lock);
+    return EXIT_USAGE;
+}
+
+int data_dir_open(struct up *up)
+{
+    const char *path;
+    char *usual = NULL, why[200];
+    int status = find_configured_path(up, &path);
+    if (status || path)
+        return status ? status : create_and_lock_directory(up, path);
+    if (up->dev) {
+        status = create_and_lock_directory(up, DEV_DATA);
+        return status ? status : write_one_line_file(up, ".gitignore", "*", 0644);
+    }
     if (setting_default_data_dir(&usual, why, sizeof why))
         return cli_usage(up->cli, up_command_name(up), "%s", why);
-    int status = create_and_lock_directory(up, usual);
+    status = create_and_lock_directory(up, usual);
     free(usual);
     return status;
 }

@@ -12,6 +12,8 @@
 
 /* Chooses the directory, creates it, sets up->data, and calls data_dir_claim(). */
 int data_dir_open(struct up *up);
+/* For --only-check: sets up->data if a directory was asked for, and writes nothing. */
+int data_dir_check(struct up *up);
 /* Locks the directory, sets up->owns_data, and prepares the tokens. With --standby, it returns 0
  * if the directory is in use; call it again until up->owns_data is set. */
 int data_dir_claim(struct up *up);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/cli/up/addresses.h"
+#include "client/cli/up/conflicts.h"
 #include "client/cli/up/dev_log.h"
 #include "client/cli/up/discovery.h"
 #include "client/cli/up/part_args.h"
@@ -119,8 +120,20 @@ _Noreturn static void exec_check(struct up *up, enum part_id id)
     _exit(freopen("/dev/null", "w", stdout) ? part_exec_check(up, id) : 0);
 }
 
+/* Web's check exits with 1 if this host lacks its address. That may move here at a failover, unless
+ * --standby says that the deploy's health check needs it now. */
+static bool has_passed_check(const struct up *up, enum part_id id, int status)
+{
+    bool may_move = !up->options->standby &&
+                    config_file_env_or_value(&up->config, SECTION_BROKER, "store", "MUSTERD_STORE");
+    return status == 0 || (id == PART_WEB && may_move && status == STATUS_OF_EXIT(EXIT_FAILURE));
+}
+
 int part_check_settings(struct up *up)
 {
+    int conflict = conflicts_check(up);
+    if (conflict)
+        return conflict;
     for (enum part_id id = 0; id < PART_COUNT; id++) {
         int status;
         pid_t pid = part_is_wanted(up, id) ? fork() : -1;
@@ -133,7 +146,7 @@ int part_check_settings(struct up *up)
                                   "%s did not finish checking its settings within %d s; make sure "
                                   "that the configured files are readable",
                                   rows[id].name, CHECK_SECONDS);
-        if (means_wrong_settings(id, WEXITSTATUS(status)))
+        if (!has_passed_check(up, id, status))
             return cli_error(up->cli, MUSTER_EINVAL, "%s has invalid settings", rows[id].name);
     }
     return 0;

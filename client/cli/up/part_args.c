@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "client/cli/cluster/scope_file.h"
 #include "client/cli/program_exec.h"
@@ -12,6 +13,8 @@
 #include "client/cli/up/data_dir.h"
 #include "client/cli/up/job_lines.h"
 #include "client/cli/up/waiting_jobs.h"
+#include "client/web/auth/origin.h"
+#include "proto/base/os/log_line.h"
 #include "proto/conn/curve.h"
 
 #define WORDS_MAX (2 * OPTION_TEXTS_MAX + 20)
@@ -61,7 +64,7 @@ static void build_broker_args(struct words *w, const struct up *up)
 {
     char room[UP_ADDRESS_BYTES];
     add_program_and_config(w, up, "musterd", SECTION_BROKER);
-    add_option(w, "data", up->data ? up->data : up->options->data);
+    add_option(w, "data", up->data);
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
         add_option(w, socket_names[i], address_choose_for_broker_socket(up, i, room));
     if (up->options->standby && !is_configured(up, SECTION_BROKER, "alone", "MUSTERD_ALONE"))
@@ -138,13 +141,8 @@ static void build_worker_args_and_env(struct words *w, const struct up *up)
 /* Points the command line's own client at the broker, with web's key unless it has one. */
 static void set_cli_broker_and_keys(const struct up *up)
 {
-    struct cli *cli = up->cli;
-    cli->broker = up->endpoints[SOCKET_FRONTEND];
-    if (!cli->key)
-        cli->key = config_file_env_or_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
-    if (!cli->server_key)
-        cli->server_key =
-            config_file_env_or_value(&up->config, SECTION_WEB, "server-key", "MUSTER_SERVER_KEY");
+    up->cli->broker = up->endpoints[SOCKET_FRONTEND];
+    config_file_client_keys(&up->config, up->cli, &up->cli->key, &up->cli->server_key);
 }
 
 static void add_muster_command(struct words *w, const struct up *up, const char *command)
@@ -251,6 +249,37 @@ int part_exec(struct up *up, enum part_id id)
                        : program_exec(up->cli, w.list);
 }
 
+/* Whether tokens may be all that `public-url` lacks. The start's --listen, which the check may not
+ * have been given, can turn them on. */
+static bool warn_if_tokens_depend_on_listen(const struct up *up)
+{
+    const char *url = config_file_web_public_url(&up->config);
+    if (!up->options->only_check || up->options->listen || config_file_web_tokens(&up->config) ||
+        !url || !url_valid(url) || url_is_loopback(url))
+        return false;
+    log_line("warn",
+             "public-url: %s requires tokens, so muster will start only with a public --listen "
+             "address; give this check the same --listen as the start",
+             url);
+    return true;
+}
+
+/* A token that nobody knows stands in for the one that the start would create. */
+static void build_web_check_args(struct words *w, const struct up *up)
+{
+    char path[PATH_MAX], token[TOKEN_TEXT_BYTES];
+    uint8_t hash[TOKEN_HASH_BYTES];
+    bool own = data_dir_provides_tokens(up);
+    add_web_and_address(w, up);
+    /* The name --only-check would break abbreviations of --only-health. */
+    add_word(w, "--just-check");
+    if (own && up->data && access(data_dir_tokens_path(up, path), F_OK) == 0)
+        add_option(w, "tokens", path);
+    else if ((own || warn_if_tokens_depend_on_listen(up)) && !token_from_environment() &&
+             !token_generate(token, hash))
+        (void)setenv(TOKEN_VARIABLE, token, 1);
+}
+
 int part_exec_check(struct up *up, enum part_id id)
 {
     static struct words w;
@@ -262,9 +291,7 @@ int part_exec_check(struct up *up, enum part_id id)
         (id == PART_BROKER ? build_broker_args : build_worker_args_and_env)(&w, up);
         add_word(&w, "--only-check");
     } else if (id == PART_WEB) {
-        add_web_and_address(&w, up);
-        /* The name --only-check would break abbreviations of --only-health. */
-        add_word(&w, "--just-check");
+        build_web_check_args(&w, up);
     } else if (id == PART_ALERTS ||
                (id == PART_SCHEDULER && up->config.hashes[SECTION_SCHEDULES])) {
         add_word(&w, "muster");

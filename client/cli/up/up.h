@@ -74,7 +74,7 @@ struct up {
     bool dev;
     char *app; /* the worker's --app, or NULL */
     struct config_file config;
-    char *data; /* absolute; NULL with --only-check */
+    char *data; /* absolute; with --only-check, as it was given, or NULL */
     int lock_fd;
     bool owns_data; /* until then, nothing may be written to the directory */
     bool stood_by;

@@ -1,5 +1,7 @@
 """Follows docs/production.md through deploys under traffic. The test takes the place of systemd,
 and runs the commands of the page's units and of its script."""
+import contextlib
+import http.client
 import os
 import re
 import shlex
@@ -10,6 +12,7 @@ import threading
 import venv
 from concurrent.futures import ThreadPoolExecutor
 
+from lib.keys import Keys
 from lib.main import main
 from lib.pages import FENCED, TOP
 from lib.programs import bin_folder, free_ports, wait_for
@@ -96,7 +99,8 @@ class Production(UpCase):
         [code] = [code for _, code in FENCED.findall(PAGE) if text in code]
         return (code.replace("/srv/shop", str(self.folder))
                 .replace("/usr/local/bin", shlex.quote(str(bin_folder())))
-                .replace("/var/lib/muster", f"{self.folder}/data --listen {self.listen}"))
+                .replace("/var/lib/muster", f"{self.folder}/data")
+                .replace("127.0.0.1:7680", self.listen))
 
     def save_program(self, name, text):
         self.save_file(name, text)
@@ -152,6 +156,7 @@ class Production(UpCase):
     def test_settings_that_would_keep_muster_from_restarting_fail_the_deploy(self):
         for settings in ("limit: {}", "limits: {kinds: {a: {concurency: 1}}}", "web: {hid: a}",
                          "defaults: {kinds: {a: {tries: 1}}}", "broker: {lease: long}",
+                         "web: {public-url: 'https://shop.example/muster'}",
                          "schedules: {a: {corn: '* * * * *', kind: a}}",
                          "alerts: {a: {on: job.parked, slack: {env: NOT_SET}}}"):
             self.save_file("releases/42/muster.yaml", settings)
@@ -159,6 +164,41 @@ class Production(UpCase):
             self.assertEqual(self.run_for_result("jobs.release"), "41", settings)
         self.assertEqual(self.services["muster"].restart(), 0)
         self.await_settings("41")
+
+    def status_of_queues(self, token=None):
+        headers = {"Authorization": f"Bearer {token}"} if token else {}
+        with contextlib.closing(http.client.HTTPConnection(self.listen, timeout=30)) as server:
+            server.request("GET", "/v1/queues", headers=headers)
+            return server.getresponse().status
+
+    def test_a_reload_revokes_the_last_token(self):
+        service, file = self.services["muster"], self.folder / "data/tokens"
+        self.cluster.environment["MUSTER_WEB_TOKENS"] = str(file)
+        for rest in "", "\n", "# nobody\n", "# nobody", "\ufeff", "# nobody\r\n\r\n":
+            token = self.muster("web", "token", "a", "--role=read", "--tokens", file).out.strip()
+            self.assertEqual((service.restart(), self.status_of_queues(token)), (0, 200))
+            file.write_text("a read\n")
+            self.assertEqual((service.reload(), self.status_of_queues(token)), (1, 200))
+            file.write_text(rest)
+            self.assertEqual(service.reload(), 0, repr(rest))
+            wait_for(lambda: self.status_of_queues(token) == 401, "the token is revoked")
+            self.assertEqual(self.status_of_queues(), 401)
+        self.assertEqual((service.restart(), self.status_of_queues()), (0, 401))
+        for program in service.program, next(p for p in self.cluster.programs if p.name == "reload"):
+            self.assertIn("has no tokens, so nobody has access", program.log())
+
+    def test_a_reload_revokes_the_last_key(self):
+        service, keys = self.services["muster"], Keys(self.cluster)
+        self.cluster.environment.update(keys.admin.environment(), MUSTERD_KEYS=str(keys.file),
+                                        MUSTERD_KEY=str(keys.broker.path))
+        self.assertEqual((service.restart(), self.status_of_queues()), (0, 200))
+        keys.write("")
+        self.assertEqual(service.reload(), 0)
+        wait_for(lambda: self.status_of_queues() != 200, "the key is revoked")
+        self.wait_printed(service.program, "there are no keys, so nobody can connect")
+        keys.write()
+        self.assertEqual(service.reload(), 0)
+        wait_for(lambda: self.status_of_queues() == 200, "the key works again")
 
     def test_settings_can_be_added_and_rolled_back(self):
         self.save_file("releases/41/muster.yaml", re.search(r"`(\{limits: .*?)`", PAGE)[1])
