@@ -182,7 +182,7 @@ static void fill_access_target_from_url(const struct request *r, struct access_r
         ret->schedule = slice_str(r->name);
     } else if (route_has_prefix(r, "/v1/session")) {
         ret->about = ABOUT_ITSELF;
-    } else if (r->route->handle == web_healthz || r->route->handle == web_readyz) {
+    } else if (route_has_prefix(r, "/healthz") || route_has_prefix(r, "/readyz")) {
         ret->about = ABOUT_HEALTH;
     } else if (route_has_prefix(r, "/v1/queues/")) {
         ret->queue = slice_str(r->name);

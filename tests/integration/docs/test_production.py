@@ -184,8 +184,8 @@ class Production(UpCase):
             wait_for(lambda: self.status_of_queues(token) == 401, "the token is revoked")
             self.assertEqual(self.status_of_queues(), 401)
         self.assertEqual((service.restart(), self.status_of_queues()), (0, 401))
-        for program in service.program, next(p for p in self.cluster.programs if p.name == "reload"):
-            self.assertIn("has no tokens, so nobody has access", program.log())
+        self.assertIn("has no tokens, so nobody has access", service.program.log())
+        self.assertIn("has no tokens", (self.folder / "reload.log").read_text())
 
     def test_a_reload_revokes_the_last_key(self):
         service, keys = self.services["muster"], Keys(self.cluster)

@@ -52,7 +52,7 @@ class Commands(Case):
         for flags in ("--after=a --after=b,c", "--after a,b --after=b --after c,a",
                       "--after=a --after=a --after=b --after=c"):
             told = self.muster("submit", "report.send", *flags.split())
-            self.assertEqual((self.show(told.out.strip())["after"], told.err), (["a", "b", "c"], ""))
+            self.assertEqual((self.show(told.out.strip())["after"], told.err), (list("abc"), ""))
         for flags in ["--after=a", "--after="], ["--after=a,"], ["--after=", "--after=a"]:
             self.assertIn("must not be empty", self.muster("submit", "k", *flags, status=2).err)
         many = [f"--after=batch{number}" for number in range(33)]

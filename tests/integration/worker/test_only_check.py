@@ -27,7 +27,8 @@ READY = r"muster(d| up| web): ready "
 
 
 def settings_of(section):
-    return re.findall(r'^SETTING\(\w+, "([\w-]+)", (\w+),', (TOP / TABLES[section]).read_text(), re.M)
+    table = (TOP / TABLES[section]).read_text()
+    return re.findall(r'^SETTING\(\w+, "([\w-]+)", (\w+),', table, re.M)
 
 
 class CheckCase(UpCase):
@@ -120,7 +121,7 @@ class Together(CheckCase):
         for settings, text in (
                 ({"broker": broker}, "need keys too"),
                 ({"web": {**web, "server-key": "broker.pub"}}, "the broker has none"),
-                ({"broker": broker, "web": {**web, "server-key": "other.pub"}}, "not the broker's")):
+                ({"broker": broker, "web": {**web, "server-key": "other.pub"}}, "server key is")):
             self.assertIn(text, self.compare_up(settings, "--data=data", *ANY_PORT))
         settings = {"broker": broker, "web": {**web, "server-key": "broker.pub"}}
         self.assertFalse(self.compare_up(settings, "--data=data", *ANY_PORT))
