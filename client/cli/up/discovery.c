@@ -13,14 +13,21 @@
 #define LABEL_BYTES 64
 
 /* How the name begins. The first process of a container stands for all of it, by its root. */
-#define UP_IN_DIRECTORY  "@muster-up-0-"
-#define UP_IN_CONTAINER  "@muster-up-1-"
-#define DEV_IN_DIRECTORY "@muster-dev-"
+#define UP_IN_DIRECTORY "@muster-up-0-"
+#define UP_IN_CONTAINER "@muster-up-1-"
 
 struct found {
     unsigned count;
     char frontend[UP_ADDRESS_BYTES]; /* of the last one */
 };
+
+/* Commands use this broker without being told to, so it has to be the user's own. */
+static const char *dev_prefix(void)
+{
+    static char prefix[LABEL_BYTES / 2];
+    (void)snprintf(prefix, sizeof prefix, "@muster-dev-%u-", geteuid());
+    return prefix;
+}
 
 static void format_label(const char *prefix, const char *directory, char ret[LABEL_BYTES])
 {
@@ -38,7 +45,7 @@ void discovery_publish(const struct up *up, const char *frontend)
     if (!up->dev && getpid() == 1)
         format_label(UP_IN_CONTAINER, "/", label);
     else
-        format_label(up->dev ? DEV_IN_DIRECTORY : UP_IN_DIRECTORY, ".", label);
+        format_label(up->dev ? dev_prefix() : UP_IN_DIRECTORY, ".", label);
     size_t len = (size_t)snprintf(name.sun_path, sizeof name.sun_path, "%s%s", label, frontend);
     name.sun_path[0] = '\0';
     if (fd >= 0)
@@ -73,15 +80,16 @@ static bool find(const char *names, const char *prefix, const char *directory, s
     return first != NULL;
 }
 
-static void find_nearest_dev(const char *names, bool also_above, struct found *found)
+/* A nearer `muster up` ends the search: its directory is not part of the project above. */
+static void find_nearest_dev(const char *names, struct found *found)
 {
     char path[PATH_MAX];
-    if (find(names, DEV_IN_DIRECTORY, ".", found) || !also_above || !getcwd(path, sizeof path))
+    struct found up = {0};
+    if (!getcwd(path, sizeof path))
         return;
-    for (char *slash; !found->count && (slash = strrchr(path, '/')) && slash != path;) {
-        *slash = '\0';
-        (void)find(names, DEV_IN_DIRECTORY, path, found);
-    }
+    for (char *slash; (slash = strrchr(path, '/')); *slash = '\0')
+        if (find(names, dev_prefix(), path, found) || find(names, UP_IN_DIRECTORY, path, &up))
+            return;
 }
 
 void discovery_find_broker(struct cli *cli, bool use_up)
@@ -93,12 +101,11 @@ void discovery_find_broker(struct cli *cli, bool use_up)
     const char *names = text.error ? "" : (const char *)text.data;
     bool up_is_here = find(names, UP_IN_DIRECTORY, ".", &up);
     bool up_is_init = find(names, UP_IN_CONTAINER, "/", &up);
-    find_nearest_dev(names, !up_is_here, &dev);
+    find_nearest_dev(names, &dev);
     buf_fini(&text);
     if (dev.count > 1)
-        cli_remark(cli,
-                   "warning: several `muster dev` run in this directory, so the default broker "
-                   "is used; choose another with --broker");
+        cli_remark(cli, "warning: more than one `muster dev` is running here, so the default "
+                        "broker is used; choose another with --broker");
     if (dev.count == 1)
         cli->broker = dev.frontend;
     else if ((up_is_here || up_is_init) && up.count <= 1)

@@ -7,9 +7,9 @@
 
 /* Publishes the frontend, which is "" for a standby, until the next call or the process's end. */
 void discovery_publish(const struct up *up, const char *frontend);
-/* Sets cli->broker to that of the nearest `muster dev` in or above the current directory. Without
- * one, sets cli->broker_of_up; with `use_up`, that becomes cli->broker, unless the usual broker
- * runs. */
+/* Sets cli->broker to that of this user's nearest `muster dev` in or above the current directory.
+ * Without one, sets cli->broker_of_up; with `use_up`, that becomes cli->broker, unless the usual
+ * broker runs. */
 void discovery_find_broker(struct cli *cli, bool use_up);
 
 #endif

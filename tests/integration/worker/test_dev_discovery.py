@@ -49,7 +49,7 @@ class Projects(UpCase):
         self.start("dev", "--data=second", *ANY_PORT, cwd=self.folder / "blog")
         command = self.start_in("blog", "keygen", "ann")  # It does not connect to any broker.
         self.assertEqual(command.wait(), 0)
-        self.assertIn("several `muster dev`", command.log())
+        self.assertIn("more than one `muster dev`", command.log())
 
 
 if __name__ == "__main__":

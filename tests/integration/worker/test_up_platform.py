@@ -1,6 +1,7 @@
 """What platforms need of `muster up`: a standby, a shared token, and commands that find it."""
 import fcntl
 import json
+import shutil
 import signal
 import subprocess
 
@@ -185,6 +186,21 @@ class Commands(UpCase):
         (self.folder / "blog").mkdir()
         self.start("dev", *ANY_PORT, before=self.enter, cwd=self.folder / "blog")
         self.error_of("health")
+
+    def test_they_ignore_a_muster_dev_above_a_muster_up(self):
+        (self.folder / "live/logs").mkdir(parents=True)
+        self.start("dev", *ANY_PORT, before=self.enter)
+        self.start("up", "--data=one", *ANY_PORT, before=self.enter, cwd=self.folder / "live")
+        for folder in "live", "live/logs":
+            self.error_of("list", cwd=self.folder / folder)
+
+    def test_they_ignore_the_muster_dev_of_another_user(self):
+        shutil.copytree(bin_folder(), self.folder / "bin")
+        self.folder.chmod(0o777)
+        self.wait_ready(self.cluster.start("other", [
+            *self.enter, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
+            "bin/muster", "dev", *ANY_PORT]))
+        self.error_of("list")
 
     def test_they_recognize_a_standby(self):
         words = "up", f"--data={self.folder}/one", "--standby", *ANY_PORT
