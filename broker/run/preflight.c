@@ -23,16 +23,16 @@ static int fail(const char *name, const char *why)
     return EXIT_BIND;
 }
 
-/* Opening the store creates that directory. The two paths may be spelled differently, so only the
- * last names are compared. */
-static bool is_in_future_data_directory(const char *endpoint, const char *data)
+/* The start creates that directory and its parents. The two paths may be spelled differently, so
+ * only the name of the socket's directory is looked for. */
+static bool is_in_future_directory(const char *endpoint, const char *data)
 {
-    char socket[FILE_PATH_BYTES], directory[FILE_PATH_BYTES];
+    char socket[FILE_PATH_BYTES];
     if (!ipc_file_path(endpoint) || !data || access(data, F_OK) == 0)
         return false;
     snprintf(socket, sizeof socket, "%s", ipc_file_path(endpoint));
-    snprintf(directory, sizeof directory, "%s", data);
-    return strcmp(basename(dirname(socket)), basename(directory)) == 0;
+    char *directory = dirname(socket);
+    return access(directory, F_OK) != 0 && strstr(data, basename(directory));
 }
 
 int preflight_check(struct preflight *ret, const struct config *c)
@@ -42,7 +42,7 @@ int preflight_check(struct preflight *ret, const struct config *c)
     for (size_t i = 0; i < PREFLIGHT_ENDPOINTS; i++) {
         char *why = ret->reasons[i];
         int error = bind_check(endpoints[i], &found[i], why, PREFLIGHT_REASON_BYTES);
-        if (!error || is_in_future_data_directory(endpoints[i], c->data)) {
+        if (!error || is_in_future_directory(endpoints[i], c->data)) {
             why[0] = '\0';
             error = 0;
         }

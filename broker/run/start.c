@@ -252,6 +252,10 @@ static int await_store(struct parts *p, const struct config *c)
     p->broker.fence = fence_new();
     if (!p->broker.fence || (c->store && standby_start_signal_thread(&standby, &p->broker)))
         return fail(EXIT_STORE, "cannot start", "out of memory");
+    /* ipc:// sockets may be in the data directory. Opening the store reports any error. */
+    char ignored[REASON_BYTES];
+    if (c->store)
+        (void)!folder_create(c->data, ignored, sizeof ignored);
     int status = c->store ? preflight_check(&p->preflight, c) : EXIT_NOT_YET;
     if (status == EXIT_NOT_YET)
         status = open_store(p, c);

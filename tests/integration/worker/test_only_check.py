@@ -105,7 +105,8 @@ class Together(CheckCase):
         for broker, refused in (({"frontend": f"tcp://{two}", "feed": f"tcp://{two}"}, True),
                                 ({"backend": f"tcp://{one}"}, True),
                                 ({"backend": f"tcp://{two}"}, False),
-                                ({"feed": "ipc://fresh/feed", "data": "./fresh/"}, False)):
+                                ({"feed": "ipc://fresh/feed", "data": "./fresh/"}, False),
+                                ({"feed": "ipc://above/feed", "data": "above/data"}, False)):
             settings = {"broker": {"data": "data", **broker}}
             self.assertEqual(bool(self.compare_up(settings, f"--listen={one}")), refused, broker)
 
