@@ -22,7 +22,7 @@ struct job_search {
     struct slice text;     /* words, as for text_search_begin() */
     bool no_values;        /* do not search args and results for them */
     struct slice id_paths; /* exceptions to no_values, as in LIST */
-    /* The range of the submit, or with `ended` or `failing`, of that event. until_ms 0: no limit */
+    /* Limits the submit time, or with `ended` or `failing`, the time of that event. 0: no limit */
     uint64_t since_ms, until_ms;
     bool ended;       /* only jobs that ended or were parked */
     uint32_t failing; /* only failing jobs with so many failures, by the time of the last */

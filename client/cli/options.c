@@ -15,6 +15,7 @@
 #include "proto/base/text/text.h"
 #include "proto/base/text/timestamp.h"
 #include "proto/base/text/words.h"
+#include "proto/model/job_batch_names.h"
 #include "proto/settings/option_hints.h"
 
 #define HELP_COLUMN 34
@@ -121,14 +122,6 @@ static int add_text(const struct option_row *row, struct option_texts *to, const
     return 0;
 }
 
-static bool has_item(const char *list, struct slice item)
-{
-    for (struct slice other; item_take(&list, &other);)
-        if (slice_eq(other, item))
-            return true;
-    return false;
-}
-
 /* Returns false without memory. */
 static bool add_items(char **list, const char *items)
 {
@@ -136,7 +129,7 @@ static bool add_items(char **list, const char *items)
         return (*list = strdup(items)) != NULL;
     for (struct slice item; item_take(&items, &item);) {
         char *longer;
-        if (has_item(*list, item))
+        if (job_batch_names_contain(slice_str(*list), item))
             continue;
         if (asprintf(&longer, "%s,%.*s", *list, SLICE_FMT(item)) < 0)
             return false;

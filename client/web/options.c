@@ -90,16 +90,12 @@ static void warn_of_unknown_variables(void)
 {
     struct variable found;
     for (size_t cursor = 0; variables_next(&table, "MUSTER_WEB_", &cursor, &found);) {
-        const struct setting *row = found.nearest;
-        if (strcmp(found.name, row->variable) == 0 || strcmp(found.name, TOKEN_VARIABLE) == 0)
-            continue;
-        if (*row->variable)
-            log_line("warn", "ignoring the unknown environment variable %s; did you mean %s?",
-                     found.name, row->variable);
-        else
-            log_line("warn", "ignoring the unknown environment variable %s; did you mean %s%s%s?",
-                     found.name, flag_or_key("--", "`"), row->key,
-                     flag_or_key("", "` under `web`"));
+        if (strcmp(found.name, found.nearest->variable) != 0 &&
+            strcmp(found.name, TOKEN_VARIABLE) != 0)
+            log_line("warn",
+                     "ignoring the unknown environment variable %s; most settings have no "
+                     "variable, so use %s",
+                     found.name, flag_or_key("an option or --config", "a key under `web`"));
     }
 }
 
@@ -119,8 +115,8 @@ void options_read(int argc, char **argv, struct options *ret)
 char *options_data_dir(const struct options *o)
 {
     const char *state = getenv("STATE_DIRECTORY");
-    if (o->standby ||
-        o->only_check) /* The directory may still belong to the server that it will replace. */
+    /* A standby's directory may still belong to the active server, and a check writes nothing. */
+    if (o->standby || o->only_check)
         return NULL;
     if (o->data)
         return strdup(o->data);

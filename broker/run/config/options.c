@@ -192,15 +192,15 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
     }
     if (gather(c, &flags, given[CODE_CHECK] ? given[CODE_CHECK] : given[CODE_CONFIG]))
         return OPTIONS_WRONG;
-    if (given[CODE_ONLY_CHECK] && getenv(UNDER_UP_VARIABLE)) /* its start may have a --data */
-        return check_keys(c) ? OPTIONS_WRONG : OPTIONS_CHECK;
     if (given[CODE_CHECK] && !given[CODE_ONLY_CHECK]) {
         if (check_keys(c))
             return OPTIONS_WRONG;
         printf("%s: ok\n", given[CODE_CHECK]);
         return OPTIONS_DONE;
     }
-    if (config_default_data(c, why, sizeof why)) {
+    /* The start of `muster up` may have a --data that its check was not given. */
+    bool may_lack_data = given[CODE_ONLY_CHECK] && getenv(UNDER_UP_VARIABLE);
+    if (!may_lack_data && config_default_data(c, why, sizeof why)) {
         complain(why);
         return OPTIONS_WRONG;
     }

@@ -58,7 +58,7 @@ static int check_access(const char *directory, const char *name, int mode, char 
     bool denied = errno == EACCES;
     error = file_failed(why, why_size, "use", path);
     if (denied)
-        (void)file_name_other_owner(path, directory, why, why_size);
+        file_name_other_owner(path, directory, why, why_size);
     return error;
 }
 

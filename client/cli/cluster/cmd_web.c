@@ -17,8 +17,8 @@ static bool may_name_config_file(char **args, int count)
 }
 
 /* Global options that were typed before the command's name are passed on. The program reads the
- * environment variables itself. The broker of `muster dev` goes into one, unless that could
- * override a file's. */
+ * environment variables itself. A broker that was not typed is passed in MUSTER_BROKER, unless that
+ * could override a --config file. */
 static int exec_with_global_options(struct cli *cli, const char *program, char **args, int count)
 {
     char timeout[DURATION_TEXT_BYTES];

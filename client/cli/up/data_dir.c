@@ -30,7 +30,7 @@ static int report_write_error(const struct up *up, const char *path)
     bool denied = errno == EACCES;
     (void)snprintf(why, sizeof why, "cannot write to %s: %s", path, strerror(errno));
     if (denied && up->data)
-        (void)file_name_other_owner(path, up->data, why, sizeof why);
+        file_name_other_owner(path, up->data, why, sizeof why);
     /* Only a directory that could not be created is certain to have no jobs. */
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EIO), "%s%s", why,
                           up->data ? "" : "; choose another directory with --data");

@@ -120,8 +120,8 @@ _Noreturn static void exec_check(struct up *up, enum part_id id)
     _exit(freopen("/dev/null", "w", stdout) ? part_exec_check(up, id) : 0);
 }
 
-/* Web's check exits with 1 if this host lacks its address. That may move here at a failover, unless
- * --standby says that the deploy's health check needs it now. */
+/* Web's check exits with 1 if this host lacks its address. The address may move to this host at a
+ * failover, unless --standby says that the deploy's health check needs it now. */
 static bool has_passed_check(const struct up *up, enum part_id id, int status)
 {
     bool may_move = !up->options->standby &&
@@ -147,7 +147,9 @@ int part_check_settings(struct up *up)
                                   "that the configured files are readable",
                                   rows[id].name, CHECK_SECONDS);
         if (!has_passed_check(up, id, status))
-            return cli_error(up->cli, MUSTER_EINVAL, "%s has invalid settings", rows[id].name);
+            return cli_error(up->cli, MUSTER_EINVAL, "%s %s", rows[id].name,
+                             WIFEXITED(status) ? "has invalid settings"
+                                               : "crashed while checking its settings");
     }
     return 0;
 }

@@ -55,19 +55,18 @@ bool file_beside_program(const char *name, char ret[PATH_MAX])
     return slash != NULL;
 }
 
-bool file_name_other_owner(const char *path, const char *directory, char *why, size_t why_size)
+void file_name_other_owner(const char *path, const char *directory, char *why, size_t why_size)
 {
     struct stat file;
     struct passwd entry, *owner = NULL;
     char room[1024];
     size_t len = strlen(why);
     if (lstat(path, &file) || file.st_uid == geteuid())
-        return false;
+        return;
     (void)getpwuid_r(file.st_uid, &entry, room, sizeof room, &owner);
     (void)snprintf(why + len, why_size - len,
                    " (it is owned by user %u%s%s): run chown -R %u %.150s", file.st_uid,
                    owner ? ", " : "", owner ? owner->pw_name : "", geteuid(), directory);
-    return true;
 }
 
 const char *file_error_text(int error)

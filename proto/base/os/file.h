@@ -19,8 +19,8 @@ bool file_replace(const char *path, const struct buf *content, bool durable) MUS
  * or the path too long. */
 bool file_beside_program(const char *name, char ret[PATH_MAX]) MUSTER_MUSTCHECK;
 /* If another user owns the file, appends that user to `why`, with the command
- * that gives `directory` to ours. Returns whether it did. */
-bool file_name_other_owner(const char *path, const char *directory, char *why, size_t why_size);
+ * that gives `directory` to ours. */
+void file_name_other_owner(const char *path, const char *directory, char *why, size_t why_size);
 /* Why one of these failed, for people; before anything else changes errno. */
 const char *file_error_text(int error);
 

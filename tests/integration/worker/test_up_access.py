@@ -65,9 +65,8 @@ class Access(UpCase):
             MUSTER_WEB_HIDE="password", MUSTER_WEB_TOKEN="sesame", MUSTER_WEB_TIMEOUT="",
             MUSTER_WEB_BASE_PATH="/a", MUSTER_WEB_ADMIN_TOKEN=new_token(),
             MUSTER_WEB_SERVICE_HOST="a", MUSTER_WEB_PORT_7680_TCP="a")  # set by Kubernetes
-        self.assertCountEqual(re.findall("warn .*variable (.*)", log),
-                              ["MUSTER_WEB_HIDE; did you mean `hide` under `web`?",
-                               "MUSTER_WEB_TOKEN; did you mean MUSTER_WEB_TOKENS?"])
+        self.assertCountEqual(re.findall(r"warn .*variable (\w+);.* a key under `web`", log),
+                              ["MUSTER_WEB_HIDE", "MUSTER_WEB_TOKEN"])
         self.assertNotIn("sesame", log)
 
 
