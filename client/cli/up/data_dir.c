@@ -235,17 +235,17 @@ bool data_dir_provides_tokens(const struct up *up)
     return (token_from_environment() || is_public) && !config_file_web_tokens(&up->config);
 }
 
-static void warn_if_tokens_unused(const struct up *up)
+void data_dir_warn_if_tokens_unused(const struct up *up)
 {
     char path[PATH_MAX];
     struct stat own, other;
     const char *configured = config_file_web_tokens(&up->config);
-    if (up->dev || up->own_tokens || stat(data_dir_tokens_path(up, path), &own))
+    if (up->dev || !up->owns_data || up->own_tokens || stat(data_dir_tokens_path(up, path), &own))
         return;
     if (!configured)
         dev_log(up, "warn",
-                "%s is not in use, so local requests need no token; to require one, set `tokens` "
-                "under `web`, or MUSTER_WEB_TOKENS, to this file",
+                "%s is not in use, so local requests need no token; to require one, set "
+                "MUSTER_WEB_TOKENS, or `tokens` under `web`, to this file and restart",
                 path);
     else if (stat(configured, &other) || other.st_dev != own.st_dev || other.st_ino != own.st_ino)
         dev_log(up, "warn", "%s is not in use, because `tokens` is set to %s", path, configured);
@@ -256,7 +256,7 @@ static int prepare_token_if_needed(struct up *up)
     char path[PATH_MAX];
     const char *given = token_from_environment();
     up->own_tokens = data_dir_provides_tokens(up);
-    warn_if_tokens_unused(up);
+    data_dir_warn_if_tokens_unused(up);
     if (!given)
         return up->own_tokens || up->options->app_listen ? load_or_create_token(up) : 0;
     (void)snprintf(up->token, sizeof up->token, "%.*s", SLICE_FMT(blanks_trim(slice_str(given))));

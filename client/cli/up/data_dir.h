@@ -25,6 +25,8 @@ const char *data_dir_tokens_path(const struct up *up, char ret[PATH_MAX]);
 /* Whether web is to use the tokens in the data directory: other hosts can reach it, or
  * TOKEN_VARIABLE is set, and no `tokens` are configured. */
 bool data_dir_provides_tokens(const struct up *up);
+/* Warns if the directory has a tokens file that web does not read. */
+void data_dir_warn_if_tokens_unused(const struct up *up);
 void data_dir_close(struct up *up);
 
 #endif

@@ -283,7 +283,9 @@ static bool check_request_is_local(const struct access_rules *rules, const struc
     bool watches = rights[r->right].watch && (r->token.len || has_bearer_watch_token(r));
     if (comes_from_visitor(rules, r) && !watches)
         return set_denial_verdict(
-            v, 421, "a request through a proxy requires a token; " MAKE_TOKEN ", and %s",
+            v, 421,
+            "a request through a proxy requires a token, but tokens are off; " MAKE_TOKEN
+            ", and %s (this needs a restart)",
             how_to_use_tokens());
     if (host_is_loopback(r->host))
         return true;

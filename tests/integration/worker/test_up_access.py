@@ -2,6 +2,7 @@
 import os
 import re
 import shutil
+import signal
 import urllib.error
 
 from lib.deploy import new_token
@@ -41,6 +42,12 @@ class Access(UpCase):
                          "warn .*data/tokens is not in use.* other")
         self.assertNotIn("not in use", self.log_of_a_start(MUSTER_WEB_TOKENS="./data/tokens"))
         self.assertNotIn("not in use", self.log_of_a_start(MUSTER_WEB_ADMIN_TOKEN=new_token()))
+
+    def test_a_reload_does_not_turn_tokens_on_and_says_so(self):
+        up = self.start("up", "--data=data", *ANY_PORT)
+        self.muster("web", "token", "ann", "--role=read", "--tokens=data/tokens")
+        up.signal(signal.SIGHUP)
+        self.wait_printed(up, "tokens is not in use.* restart")
 
     def test_files_that_a_start_as_root_has_left(self):
         if os.geteuid():
