@@ -3,20 +3,53 @@
 
 #include "client/cli/up/addresses.h"
 #include "proto/base/text/words.h"
+#include "proto/settings/access_file.h"
+
+/* A file without entries is valid, so that the last key can be revoked. */
+static bool lacks_key(const char *path, const uint8_t public_key[CURVE_KEY_BYTES])
+{
+    struct access_file file;
+    char why[512];
+    bool any = false, found = false;
+    int error = access_file_load(&file, path, why, sizeof why);
+    for (struct slice line; !error && access_file_next_line(&file, &line, &error); any = true) {
+        uint8_t key[CURVE_KEY_BYTES];
+        for (struct slice word; (word = word_take(&line)).len;)
+            found = found || (!curve_parse(word, key) && !memcmp(key, public_key, sizeof key));
+    }
+    access_file_wipe_and_free(&file);
+    return !error && any && !found;
+}
+
+static bool knows_server(const struct curve_client *client, const struct curve_identity *server)
+{
+    for (size_t i = 0; i < client->server_count; i++)
+        if (memcmp(client->server_keys[i], server->public_key, CURVE_KEY_BYTES) == 0)
+            return true;
+    return false;
+}
 
 /* A file that cannot be read is left for its part to report. */
-static bool is_other_server_key(const char *broker_key, const char *key, const char *server_key)
+static const char *compare_key_files(const struct up *up, const char *broker_key, const char *key,
+                                     const char *server_key)
 {
+    const char *keys =
+        config_file_env_or_value(&up->config, SECTION_BROKER, "keys", "MUSTERD_KEYS");
+    const char *conflict = NULL;
     struct curve_identity broker;
     struct curve_client client;
     char why[512];
-    bool given, other = !curve_read(broker_key, &broker, why, sizeof why) &&
-                        !curve_client_read(key, server_key, &client, &given, why, sizeof why);
-    for (size_t i = 0; other && i < client.server_count; i++)
-        other = memcmp(client.server_keys[i], broker.public_key, CURVE_KEY_BYTES) != 0;
+    bool given, readable = !curve_read(broker_key, &broker, why, sizeof why) &&
+                           !curve_client_read(key, server_key, &client, &given, why, sizeof why);
+    if (readable && !knows_server(&client, &broker))
+        conflict = "the server key is not the broker's public key; correct MUSTER_SERVER_KEY, or "
+                   "`server-key` under `web`";
+    else if (readable && keys && lacks_key(keys, client.own.public_key))
+        conflict = "muster's own key is not in the broker's keys file; add it there, or name a key "
+                   "from that file in MUSTER_KEY, or as `key` under `web`";
     explicit_bzero(&broker, sizeof broker);
     explicit_bzero(&client, sizeof client);
-    return other;
+    return conflict;
 }
 
 /* The parts would wait forever for the broker's answer. */
@@ -32,10 +65,7 @@ static const char *find_key_conflict(const struct up *up)
     if (key && !broker_key)
         return "the components have a key (MUSTER_KEY, or `key` under `web`), but the broker has "
                "none; remove it, or set `key` and `keys` under `broker`";
-    if (key && is_other_server_key(broker_key, key, server_key))
-        return "the server key is not the broker's public key; correct MUSTER_SERVER_KEY, or "
-               "`server-key` under `web`";
-    return NULL;
+    return key ? compare_key_files(up, broker_key, key, server_key) : NULL;
 }
 
 static int refuse_command_line_options(const struct up *up)

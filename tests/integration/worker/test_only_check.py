@@ -117,12 +117,15 @@ class Together(CheckCase):
 
     def test_keys_that_do_not_match(self):
         self.paste("muster keygen broker --role broker >broker.pub && muster keygen web --role "
-                   "admin >keys && muster keygen other --role broker >other.pub")
+                   "admin >keys && muster keygen other --role broker >other.pub && "
+                   "muster keygen unlisted --role admin")
         broker, web = {"key": "broker.key", "keys": "keys"}, {"key": "web.key"}
         for settings, text in (
                 ({"broker": broker}, "need keys too"),
                 ({"web": {**web, "server-key": "broker.pub"}}, "the broker has none"),
-                ({"broker": broker, "web": {**web, "server-key": "other.pub"}}, "server key is")):
+                ({"broker": broker, "web": {**web, "server-key": "other.pub"}}, "server key is"),
+                ({"broker": broker, "web": {"key": "unlisted.key", "server-key": "broker.pub"}},
+                 "not in the broker's keys file")):
             self.assertIn(text, self.compare_up(settings, "--data=data", *ANY_PORT))
         settings = {"broker": broker, "web": {**web, "server-key": "broker.pub"}}
         self.assertFalse(self.compare_up(settings, "--data=data", *ANY_PORT))
