@@ -5,20 +5,34 @@
 #include "proto/base/text/words.h"
 #include "proto/settings/access_file.h"
 
-/* A file without entries is valid, so that the last key can be revoked. */
-static bool lacks_key(const char *path, const uint8_t public_key[CURVE_KEY_BYTES])
+enum listing { KEYS_UNKNOWN, KEYS_NONE, KEYS_OTHERS, KEYS_LISTED };
+
+/* Looks for a public key in the broker's keys file. With NULL, any entry counts as another one. */
+static enum listing search_keys_file(const struct up *up, const uint8_t *public_key)
 {
+    const char *path =
+        config_file_env_or_value(&up->config, SECTION_BROKER, "keys", "MUSTERD_KEYS");
     struct access_file file;
     char why[512];
-    bool any = false, found = false;
+    enum listing found = KEYS_NONE;
+    if (!path)
+        return KEYS_UNKNOWN;
     int error = access_file_load(&file, path, why, sizeof why);
-    for (struct slice line; !error && access_file_next_line(&file, &line, &error); any = true) {
+    for (struct slice line;
+         !error && found != KEYS_LISTED && access_file_next_line(&file, &line, &error);) {
         uint8_t key[CURVE_KEY_BYTES];
-        for (struct slice word; (word = word_take(&line)).len;)
-            found = found || (!curve_parse(word, key) && !memcmp(key, public_key, sizeof key));
+        found = KEYS_OTHERS;
+        for (struct slice word; public_key && (word = word_take(&line)).len;)
+            if (!curve_parse(word, key) && memcmp(key, public_key, sizeof key) == 0)
+                found = KEYS_LISTED;
     }
     access_file_wipe_and_free(&file);
-    return !error && any && !found;
+    return error ? KEYS_UNKNOWN : found;
+}
+
+bool conflicts_broker_admits_nobody(const struct up *up)
+{
+    return search_keys_file(up, NULL) == KEYS_NONE;
 }
 
 static bool knows_server(const struct curve_client *client, const struct curve_identity *server)
@@ -33,8 +47,6 @@ static bool knows_server(const struct curve_client *client, const struct curve_i
 static const char *compare_key_files(const struct up *up, const char *broker_key, const char *key,
                                      const char *server_key)
 {
-    const char *keys =
-        config_file_env_or_value(&up->config, SECTION_BROKER, "keys", "MUSTERD_KEYS");
     const char *conflict = NULL;
     struct curve_identity broker;
     struct curve_client client;
@@ -44,7 +56,7 @@ static const char *compare_key_files(const struct up *up, const char *broker_key
     if (readable && !knows_server(&client, &broker))
         conflict = "the server key is not the broker's public key; correct MUSTER_SERVER_KEY, or "
                    "`server-key` under `web`";
-    else if (readable && keys && lacks_key(keys, client.own.public_key))
+    else if (readable && search_keys_file(up, client.own.public_key) == KEYS_OTHERS)
         conflict = "muster's own key is not in the broker's keys file; add it there, or name a key "
                    "from that file in MUSTER_KEY, or as `key` under `web`";
     explicit_bzero(&broker, sizeof broker);

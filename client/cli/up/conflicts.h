@@ -6,5 +6,8 @@
 
 /* Returns 0, or the exit status after printing the first conflict. */
 int conflicts_check(const struct up *up);
+/* Whether the keys file has no entries. That locks the parts out, but is not a conflict, so that
+ * the last key can be revoked. */
+bool conflicts_broker_admits_nobody(const struct up *up);
 
 #endif

@@ -378,6 +378,8 @@ static void give_up_on_part(struct up *up, enum part_id id, int status)
  * up` always restarts a part. */
 static bool is_restart_pointless(const struct up *up, const struct part *p, int status)
 {
+    if (status == STATUS_OF_EXIT(EXIT_REFUSED) && conflicts_broker_admits_nobody(up))
+        return false; /* it will work once its key is added */
     return !p->proven && (!up->announced || (up->dev && WIFEXITED(status)));
 }
 

@@ -6,6 +6,7 @@ import signal
 import urllib.error
 
 from lib.deploy import new_token
+from lib.keys import Keys
 from lib.main import main
 from lib.programs import bin_folder
 from lib.up import ANY_PORT, UpCase
@@ -48,6 +49,18 @@ class Access(UpCase):
         self.muster("web", "token", "ann", "--role=read", "--tokens=data/tokens")
         up.signal(signal.SIGHUP)
         self.wait_printed(up, "tokens is not in use.* restart")
+
+    def test_a_start_without_any_keys_waits_for_one(self):
+        keys = Keys(self.cluster)
+        keys.write("")
+        self.save_file("muster.yaml", "{limits: {}, defaults: {}, schedules: {}}")
+        up = self.start_without_waiting("up", "--data=data", *ANY_PORT, environment={
+            **keys.admin.environment(), "MUSTERD_KEY": str(keys.broker.path),
+            "MUSTERD_KEYS": str(keys.file)})
+        self.wait_printed(up, "(?s)nobody can connect.*muster defaults exited.*restarting")
+        keys.write()
+        up.signal(signal.SIGHUP)
+        self.wait_ready(up)
 
     def test_files_that_a_start_as_root_has_left(self):
         if os.geteuid():
