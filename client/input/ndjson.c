@@ -129,7 +129,7 @@ static int format_option_value(struct parser *p, enum job_option option, const s
         return copy_string(p, t, text, size);
     buf_reset(&p->line->meta);
     int error = msgpack_to_json(value, &p->line->meta);
-    if (p->line->meta.error == MUSTER_ETOOBIG || p->line->meta.len >= size)
+    if (error == MUSTER_EFULL || p->line->meta.len >= size)
         return set_error(p, MUSTER_ETOOBIG, "must not be longer than %zu bytes", size - 1);
     if (error)
         return set_error(p, MUSTER_EINVAL, "cannot be encoded as JSON");

@@ -53,8 +53,8 @@ static int parse_field(struct entry *e, struct slice key, struct slice value, st
     int error = token.kind == WIRE_STR ? buf_append(text, token.bytes.data, token.bytes.len)
                                        : msgpack_to_json(value, text);
     if (error || buf_append(text, "", 1))
-        return text->error == MUSTER_ETOOBIG ? format_key_error(why, key, "is too long")
-                                             : MUSTER_ENOMEM;
+        return text->error == MUSTER_EFULL ? format_key_error(why, key, "is too long")
+                                           : MUSTER_ENOMEM;
     if (strlen((const char *)text->data) < text->len - 1)
         return format_key_error(why, key, "contains a NUL character");
     error = entry_set(e, field, slice_of(text->data, text->len - 1), &fault);

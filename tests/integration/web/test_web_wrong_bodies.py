@@ -48,6 +48,15 @@ class WrongBodies(WebCase):
                 with self.subTest(route=name, body=form.replace("%", value[:10])):
                     self.assert_refused_cheaply(method, path, form.replace("%", value))
 
+    def test_the_refusal_names_the_mistake(self):
+        value = [1] * 50000
+        self.assert_problem(self.ask("POST", "/v1/jobs", {"kind": "a", "meta": value}), 400,
+                            "invalid", "meta: must not be longer")
+        self.assert_problem(self.ask("PUT", "/v1/schedules/a", {"cron": value}), 400, "invalid",
+                            "cron", "too long")
+        self.assert_problem(self.ask("PUT", "/v1/limits", {"queue": value * 2}), 400, "invalid",
+                            "must be an object such as")
+
     def test_a_limit_may_be_padded(self):
         self.assertEqual(self.ask("PUT", "/v1/limits",
                                   '{"queue":"a","concurrency":1}' + " " * 100000).status, 200)
