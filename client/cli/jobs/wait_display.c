@@ -107,6 +107,14 @@ static void print_attempt_outcome(struct slice job, const json_t *attempt, bool 
     print_job_line(job, text);
 }
 
+/* Whether an earlier poll has handled this attempt. Its start alone does not tell, because a retry
+ * can start in the same millisecond. */
+static bool is_known_attempt(const struct wait_display *w, const char *begun, int64_t number)
+{
+    int order = strcmp(begun, w->newest);
+    return order < 0 || (order == 0 && number <= w->newest_attempt);
+}
+
 /* Prints the attempts that have ended since the last poll, except for a completed one, whose result
  * says enough. */
 static void print_new_attempts(struct wait_display *w, struct slice job)
@@ -116,12 +124,14 @@ static void print_new_attempts(struct wait_display *w, struct slice job)
     for (size_t i = 0; i < count; i++) {
         const json_t *attempt = json_array_get(attempts, i);
         const char *begun = json_text(attempt, "started_at");
-        if (!*json_text(attempt, "ended_at") || strcmp(begun, w->newest) <= 0)
+        int64_t number = json_integer_value(json_object_get(attempt, "attempt"));
+        if (!*json_text(attempt, "ended_at") || is_known_attempt(w, begun, number))
             continue;
         bool news = w->since_submit || i + 1 == count;
         if (news && strcmp(json_text(attempt, "outcome"), "completed") != 0)
             print_attempt_outcome(job, attempt, i + 1 == count);
         (void)snprintf(w->newest, sizeof w->newest, "%s", begun);
+        w->newest_attempt = number;
     }
     w->since_submit = true; /* from now on, all attempts are new */
     json_decref(attempts);

@@ -20,6 +20,8 @@ struct wait_display {
     /* for a single job */
     char last_state[160]; /* what was last printed about the job's state */
     char newest[40];      /* time of the last report: an attempt's start, or progress with --json */
+    /* the number of the attempt that started at `newest` */
+    int64_t newest_attempt;
     bool since_submit; /* all attempts are news; if not set, the first poll prints only the last */
 };
 
