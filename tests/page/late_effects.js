@@ -1,5 +1,7 @@
 // On a busy machine, effects run long after their render. A view that loads in between must still
-// be shown: node late_effects.js URL
+// be shown, and the search field must be reset before a key can be pressed:
+// node late_effects.js URL
+import assert from "node:assert/strict";
 import { closeStdin, openPage, runInBrowser } from "./browser.js";
 
 const [, , address] = process.argv;
@@ -32,5 +34,14 @@ await runInBrowser(address, async (_, more) => {
     await page.evaluate(url => import(url).then(() => {}), first.url());
     await page.evaluate(() => globalThis.release(false));
     await page.getByRole("heading", { name: "No schedules yet" }).waitFor();
+
+    await page.getByRole("combobox").fill("old");
+    const shown = await page.getByRole("link", { name: "Jobs" }).first().evaluate(async link => {
+        globalThis.release(true);
+        link.click();
+        await Promise.resolve();  // Preact renders in a microtask.
+        return link.ownerDocument.querySelector("[role=combobox]").value;
+    });
+    assert.equal(shown, "");
 });
 closeStdin();

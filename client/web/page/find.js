@@ -4,7 +4,7 @@ import { currentRoute, navigate, viewUrl } from "./router.js";
 import { html } from "./parts.js";
 import { kinds, store, useGet } from "./store.js";
 import { HOUR, brokerNow, formatHhMm } from "./text.js";
-import { useEffect, useRef, useState } from "./vendor/hooks.js";
+import { useEffect, useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
 export const STATES = [
   "parked",
@@ -96,13 +96,8 @@ function useSearchText() {
   const { view, params } = currentRoute();
   const given = view === "jobs" ? (params.get("q") ?? "") : "";
   const [text, setText] = useState(given);
-  // Only when the address has changed: what is typed before the first effect stays.
-  const shown = useRef(`${view} ${given}`);
-  useEffect(() => {
-    if (shown.current === `${view} ${given}`) return;
-    shown.current = `${view} ${given}`;
-    setText(given);
-  }, [given, view]);
+  // A layout effect runs before the next key is pressed, so it cannot replace what is typed.
+  useLayoutEffect(() => setText(given), [given, view]);
   return /** @type {const} */ ([text, setText]);
 }
 
