@@ -296,6 +296,8 @@ class Replicated(Connected):
     def test_the_error_is_that_of_the_host_that_matters(self):
         self.sql("CREATE ROLE guarded LOGIN")
         self.require_password("guarded")
+        wait_for(lambda: self.replica.sql("SELECT 1 FROM pg_roles WHERE rolname = 'guarded'"),
+                 "the role on the replica")
         down, replica, primary = self.cluster.folder, self.replica.folder, self.postgres.folder
         for hosts, role, status, words in (
                 ((down, primary), "guarded", 2, "no password supplied"),
