@@ -222,7 +222,7 @@ class Proxies(PageCase):
         temporary = "".join(f"{what}_temp_path {folder}/{what};\n" for what in
                             ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         self.start_proxy("nginx", f"user {getpass.getuser()}; pid {folder}/nginx.pid;\n"
-                                  "daemon off; error_log stderr;\n"
+                                  "daemon off; master_process off; error_log stderr;\n"
                                   f"events {{}}\nhttp {{\naccess_log off;\n{temporary}{server}}}\n",
                          "-p", folder, "-c", folder / "proxy.conf", "-e", "stderr")
 
