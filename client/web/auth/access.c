@@ -128,7 +128,7 @@ static bool authenticate_header(const struct access_rules *rules, struct slice t
         return set_denial_verdict(v, 401,
                                   "invalid header; expected \"Authorization: Bearer TOKEN\"");
     struct token *token = tokens_find(rules->tokens, text);
-    if (!token && text.len == SIGNED_TOKEN_TEXT_BYTES - 1)
+    if (!token && signed_token_has_right_length(text))
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
     if (!token)
         return set_denial_verdict(v, 401,
@@ -269,7 +269,7 @@ static const char *how_to_use_tokens(void)
 static bool has_bearer_watch_token(const struct access_request *r)
 {
     struct slice text = r->authorization;
-    return strip_bearer_prefix(&text) && text.len == SIGNED_TOKEN_TEXT_BYTES - 1;
+    return strip_bearer_prefix(&text) && signed_token_has_right_length(text);
 }
 
 static bool comes_from_visitor(const struct access_rules *rules, const struct access_request *r)

@@ -44,12 +44,17 @@ void signed_token_write(const struct token *signer, enum signed_token_kind kind,
     (void)sodium_bin2base64(ret, SIGNED_TOKEN_TEXT_BYTES, bytes, sizeof bytes, VARIANT);
 }
 
+bool signed_token_has_right_length(struct slice text)
+{
+    return text.len == SIGNED_TOKEN_TEXT_BYTES - 1;
+}
+
 struct token *signed_token_verify(const struct tokens *tokens, enum signed_token_kind kind,
                                   struct slice text, struct signed_token *ret)
 {
     uint8_t bytes[ALL_BYTES], expected[ALL_BYTES - SIGNATURE_AT];
     size_t len, cursor = 0;
-    if (text.len != SIGNED_TOKEN_TEXT_BYTES - 1 ||
+    if (!signed_token_has_right_length(text) ||
         sodium_base642bin(bytes, sizeof bytes, (const char *)text.data, text.len, NULL, &len, NULL,
                           VARIANT) ||
         len != sizeof bytes)

@@ -21,6 +21,8 @@ struct signed_token {
 uint64_t signed_token_hash_batch_name(const struct token *signer, struct slice name);
 void signed_token_write(const struct token *signer, enum signed_token_kind kind,
                         const struct signed_token *content, char ret[SIGNED_TOKEN_TEXT_BYTES]);
+/* Whether `text` is as long as a signed token. That says nothing about its validity. */
+bool signed_token_has_right_length(struct slice text);
 /* Returns the token whose key signed `text`, and sets *ret to the content. Returns NULL if the
  * signature is not valid. The caller must check whether it has expired. */
 struct token *signed_token_verify(const struct tokens *tokens, enum signed_token_kind kind,
