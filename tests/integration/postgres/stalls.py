@@ -13,7 +13,7 @@ import unittest
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from test_postgres import STANDBY, WORK
+from test_postgres import STANDBY, WORK, make_replication_synchronous
 
 from lib import wire
 from lib.cluster import ADDRESS, ANYWHERE, READY, Case
@@ -194,10 +194,7 @@ class StallCase(Case):
                                 fsync="on")
         self.addCleanup(self.replica.close)
         self.second.servers[self.replica.folder] = 5432
-        self.postgres.sql("ALTER SYSTEM SET synchronous_standby_names = '*'")
-        self.postgres.sql("SELECT pg_reload_conf()")
-        wait_for(lambda: self.postgres.sql("SELECT sync_state FROM pg_stat_replication") == "sync",
-                 "a synchronous replica")
+        make_replication_synchronous(self.postgres)
 
     def start_first(self) -> None:
         self.first.start().wait_ready(READY)

@@ -33,6 +33,13 @@ def wait_for_beats(postgres, count, database="postgres"):
     return last
 
 
+def make_replication_synchronous(primary):
+    primary.sql("ALTER SYSTEM SET synchronous_standby_names = '*'")
+    primary.sql("SELECT pg_reload_conf()")
+    wait_for(lambda: primary.sql("SELECT sync_state FROM pg_stat_replication") == "sync",
+             "a synchronous replica")
+
+
 class Shared(Case):
     settings = {"restart-grace": "20s"}  # Workers may be slow to find the other broker.
     broker_first = False

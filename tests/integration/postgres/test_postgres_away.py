@@ -6,7 +6,7 @@ import time
 
 from test_pair import PairCase
 from test_pair_health import Told
-from test_postgres import STANDBY, WORK, Shared
+from test_postgres import STANDBY, WORK, Shared, make_replication_synchronous
 
 from lib.cluster import READY
 from lib.main import main
@@ -174,10 +174,7 @@ class FailOver(Shared):
     def test_a_replica_is_promoted(self):
         replica = Postgres(primary=self.postgres)
         self.addCleanup(replica.close)
-        self.postgres.sql("ALTER SYSTEM SET synchronous_standby_names = '*'")
-        self.postgres.sql("SELECT pg_reload_conf()")
-        wait_for(lambda: self.postgres.sql("SELECT sync_state FROM pg_stat_replication") == "sync",
-                 "the replica")
+        make_replication_synchronous(self.postgres)
         self.cluster.settings["store"] = (f"postgresql://muster@/{self.database}"
                                           f"?host={self.postgres.folder},{replica.folder}")
         broker = self.cluster.start_broker()

@@ -10,7 +10,7 @@ import subprocess
 import unittest
 import unittest.mock
 
-from test_postgres import Shared
+from test_postgres import Shared, make_replication_synchronous
 
 from lib.cluster import ANYWHERE, READY
 from lib.main import main
@@ -253,13 +253,9 @@ class Replicated(Connected):
         self.replica = self.close_at_cleanup(Postgres(primary=self.postgres))
         self.addCleanup(self.alter_system, "synchronous_standby_names", "")
 
-    def make_replication_synchronous(self):
-        self.alter_system("synchronous_standby_names", "*")
-        wait_for(lambda: self.sql("SELECT sync_state FROM pg_stat_replication") == "sync", "sync")
-
     def test_no_acknowledgement_without_the_replica(self):
         self.sql(f"ALTER DATABASE {self.database} SET client_min_messages = error")
-        self.make_replication_synchronous()
+        make_replication_synchronous(self.postgres)
         self.cluster.start_broker()
         for interrupt in ("pg_cancel_backend", "pg_terminate_backend"):
             client = self.cluster.client()
@@ -284,7 +280,7 @@ class Replicated(Connected):
         wait_logged("fsync is off")
         wait_logged("has a replica, but synchronous_standby_names is empty")
         self.assertNotIn("synchronous_commit", broker.log())
-        self.make_replication_synchronous()
+        make_replication_synchronous(self.postgres)
         for name, value in (("full_page_writes", "off"), ("synchronous_commit", "off"),
                             ("synchronous_commit", "local"),
                             ("synchronous_commit", "remote_write")):

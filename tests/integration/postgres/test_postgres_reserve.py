@@ -1,5 +1,5 @@
 """The broker refills its disk reserve, which PostgreSQL empties after a crash or a promotion."""
-from test_postgres import Shared
+from test_postgres import Shared, make_replication_synchronous
 
 from lib.main import main
 from lib.postgres import Postgres
@@ -36,10 +36,7 @@ class Promotion(ReserveCase):
     def test_after_a_promotion(self):
         primary, replica = self.postgres, Postgres(primary=self.postgres)
         self.addCleanup(replica.close)
-        primary.sql("ALTER SYSTEM SET synchronous_standby_names = '*'")
-        primary.sql("SELECT pg_reload_conf()")
-        wait_for(lambda: primary.sql("SELECT sync_state FROM pg_stat_replication") == "sync",
-                 "the replica")
+        make_replication_synchronous(primary)
         self.cluster.settings["store"] += f",{replica.folder}"
         self.cluster.start_broker()
         self.wait_reserve_filled()
