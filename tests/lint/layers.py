@@ -1,5 +1,5 @@
 """Lint checks of the layers: the order of the folders, and, from the object files, calls against
-that order and circles of calls. It also limits the size of folders."""
+that order and circles of calls."""
 import collections
 import functools
 import os
@@ -42,7 +42,6 @@ SHARE_HEADERS = ("broker/core",)
 HOOKS = "broker/core/hooks.h"
 # The tables of commands and routes: they call down into the subfolders, which use their parent.
 TABLES = ("client/cli/commands.c", "client/web/routes.c")
-FOLDER_SOURCES = 20
 
 
 def lower_layers_by_layer():
@@ -143,10 +142,3 @@ def find_cycles_across_folders(tree):
     for source, target in cycle_edges_across_folders(edges):
         yield Finding(source, 1, f"calls {target} ({', '.join(graph[source][target])}), which "
                                  "leads back here: a circle must stay in one folder")
-
-
-def find_oversized_folders(tree):
-    for folder, count in collections.Counter(map(os.path.dirname, tree.named(".c"))).items():
-        if count > FOLDER_SOURCES:
-            yield Finding(folder, 1, f"has {count} .c files, {FOLDER_SOURCES} are the limit: "
-                                     "give a part of it a folder of its own")

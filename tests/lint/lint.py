@@ -52,7 +52,6 @@ CHECKS = {
     "include-cycles": includes.cycles,
     "calls": layers.find_forbidden_calls,
     "circles": layers.find_cycles_across_folders,
-    "folders": layers.find_oversized_folders,
     "headers": compilers.headers_compile_alone,
     "core-is-pure": purity.core_is_pure,
     "lengths": rules.lengths,

@@ -317,13 +317,6 @@ class Lint(unittest.TestCase):
         self.function("client/web/http/three.c", "one")
         self.assertFault("circles", "client/web/http/three.c:1", "calls client/web/api/one.c")
 
-    def test_folder_sizes(self):
-        for number in range(20):
-            self.put(f"worker/{number}.c", "")
-        self.assertEqual(self.lint("folders")[0], 0)
-        self.put("worker/more.c", "")
-        self.assertFault("folders", "worker:1", "has 21 .c files")
-
     def test_include_cycle(self):
         self.put("proto/base/a.h", '#include "proto/base/b.h"\n')
         self.put("proto/base/b.h", '#include "proto/base/a.h"\n')
