@@ -1,7 +1,8 @@
 // Submits a copy of a job, with the same or edited args, or writes the command that does so.
 
-import { countHiddenValues, parseUserJson, post, unquoteHiddenValues } from "./api.js";
+import { parseUserJson, post } from "./api.js";
 import { argsForCopy, metaForCopy, openEnvelope, shownArgs, shownName } from "./envelope.js";
+import { countHiddenValues, unquoteHiddenValues } from "./hidden.js";
 import { ActionButton, closeOnEscape, html, shellQuote } from "./parts.js";
 import { getWholeJob } from "./preview.js";
 import { navigate, viewUrl } from "./router.js";

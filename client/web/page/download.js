@@ -1,6 +1,7 @@
 // Saves values and exported jobs as files.
 
-import { Problem, countHiddenValues } from "./api.js";
+import { Problem } from "./api.js";
+import { countHiddenValues } from "./hidden.js";
 import { chunkIds } from "./orders.js";
 import { base } from "./router.js";
 import { formatCount, pluralize } from "./text.js";
