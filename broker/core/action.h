@@ -196,6 +196,7 @@ struct action {
             uint64_t wall_ms;
             struct slice queue, kind, worker, code;
             struct slice schedule, text; /* for schedule.error: its source and text */
+            struct slice status;         /* for worker.failing: as in struct failing_view */
             uint64_t nominal_ms;         /* 0: none */
             bool idle;                   /* for worker.lost: it held no job */
             struct progress progress;

@@ -264,6 +264,7 @@ void core_on_tick(struct core *core, const struct event *event)
     figures_tick(core);
     if (core->now_ms - core->sampled_ms >= 1000) {
         core->sampled_ms = core->now_ms;
+        set_aside_tick(core);
         health_tick(core);
         logs_expire_questions(core);
     }

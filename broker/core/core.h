@@ -29,6 +29,7 @@ struct core_options {
     uint64_t commit_limit_ms; /* a commit that takes longer makes the broker unhealthy */
     uint64_t end_delay_ms;    /* END_DELAY_MS; 0: ends are committed at once, like other changes */
     uint64_t seed;            /* for its random numbers */
+    uint32_t set_aside_after; /* the fewest failures in a row that put a worker on trial; 0: off */
     uint8_t shard;
     /* Called within core_step for everything that had no effect, with the reason. It must not call
      * the core. NULL: nobody needs it, and it costs nothing. */
@@ -47,6 +48,7 @@ struct core_options {
                            .due_resident = DUE_RESIDENT,                                           \
                            .uncommitted_max = 8u << 20,                                            \
                            .commit_limit_ms = 1000,                                                \
+                           .set_aside_after = 3,                                                   \
                            .seed = 1})
 
 struct core *core_new(const struct core_options *options); /* NULL when out of memory */
@@ -157,6 +159,7 @@ enum waits_reason {
     WAITS_BEHIND,
     WAITS_RESTART,
     WAITS_CANNOT_START,
+    WAITS_SET_ASIDE,
     WAITS_APART,
     /* these have a sentence for each job, with figures */
     WAITS_LIMIT,

@@ -447,6 +447,7 @@ static void put_event(struct feed *f, const struct feed_topic *topic,
     put_if_set(&map, "worker", event->worker);
     put_if_set(&map, "code", event->code);
     put_if_set(&map, "text", event->text);
+    put_if_set(&map, "status", event->status);
     wire_map_end(&map);
 }
 

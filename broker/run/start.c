@@ -342,6 +342,7 @@ static int open_core(struct parts *p, const struct config *c)
     options.heartbeat_ms = c->heartbeat;
     options.lease_ms = c->lease;
     options.restart_grace_ms = c->restart_grace;
+    options.set_aside_after = (uint32_t)c->set_aside_after;
     options.max_silence_ms = c->max_silence;
     options.commit_limit_ms = c->commit_limit;
     options.ignored = log_wants(LEVEL_DEBUG) ? apply_ignored : NULL;

@@ -200,16 +200,17 @@ static bool band_check(const struct core *core, const struct band *band, struct 
     return true;
 }
 
-static uint32_t servers_of(const struct core *core, const struct lane *lane, uint32_t *ret_shunners)
+static uint32_t servers_of(const struct core *core, const struct lane *lane,
+                           uint32_t open[BREAKER_TYPES])
 {
     uint32_t n = 0;
-    *ret_shunners = 0;
     LIST_FOREACH (it, &core->sessions) {
         const struct session *s = CONTAINER_OF(it, const struct session, link);
         if (!s->serving || !session_handles(s, lane))
             continue;
         n++;
-        *ret_shunners += start_failures_is_shunned(s, lane->kind);
+        for (enum breaker_type type = 0; type < BREAKER_TYPES; type++)
+            open[type] += breaker_is_open(s, type, lane->kind);
     }
     return n;
 }
@@ -220,10 +221,13 @@ static bool lanes_check(const struct core *core, struct totals *t, char *why)
         const struct lane *lane = core->lanes[n];
         if (!lane)
             continue;
-        uint32_t shunners, servers = servers_of(core, lane, &shunners);
+        uint32_t open[BREAKER_TYPES] = {0}, servers = servers_of(core, lane, open);
         MUST(lane->servers == servers, "lane %u: %u servers, not %u", n, servers, lane->servers);
-        MUST(lane->shunners == shunners, "lane %u: %u servers shun it, not %u", n, shunners,
-             lane->shunners);
+        for (int type = 0; type < BREAKER_TYPES; type++)
+            MUST(lane->open_breakers[type] == open[type], "lane %u: %u open breakers, not %u", n,
+                 open[type], lane->open_breakers[type]);
+        MUST(open[BREAKER_RUNS] + open[BREAKER_STARTS] <= servers,
+             "lane %u: a server has two open breakers", n);
         for (int p = 0; p < PRIORITY_COUNT; p++)
             if (lane->bands[p] && !band_check(core, lane->bands[p], t, why))
                 return false;

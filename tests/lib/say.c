@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/core/jobs/start_failures.h"
+#include "broker/core/jobs/breakers.h"
 #include "broker/core/state.h"
 #include "proto/base/err.h"
 #include "tests/lib/say_schedules.h"
@@ -243,17 +243,24 @@ static void reply_cancelled(struct buf *out, const struct namer *n, const struct
     number(out, "more", a->cancelled.more);
 }
 
+static const char *failing_word(const struct failing_view *f)
+{
+    if (strcmp(f->status, "cannot_start") != 0)
+        return f->status;
+    return f->retry_ms ? "failing" : "failed";
+}
+
 static void reply_workers(struct buf *out, const struct namer *n, const struct action *a)
 {
     static const char *const states[SESSION_STATE_COUNT] = {"", "(suspect)", "(draining)",
                                                             "(lapsed)"};
     struct worker_view w;
     for (const void *at = NULL; core_worker_next(n->core, &at, a->who, &w);) {
-        struct start_failure_view f;
+        struct failing_view f;
         buf_printf(out, " %.*s%s%s:%u/%u", SLICE_FMT(w.name), states[w.state],
                    w.drained ? "(drained)" : "", w.out, w.credit);
-        for (size_t i = 0; core_next_start_failure(n->core, at, &i, &f);)
-            buf_printf(out, " %s=%.*s:%.*s", f.retry_ms ? "failing" : "failed", SLICE_FMT(f.kind),
+        for (struct failing_cursor i = {0}; core_next_failing(n->core, at, &i, &f);)
+            buf_printf(out, " %s=%.*s:%.*s", failing_word(&f), SLICE_FMT(f.kind),
                        SLICE_FMT(f.code));
     }
 }

@@ -11,6 +11,7 @@
 #include "broker/run/loop.h"
 #include "broker/run/out/apply.h"
 #include "broker/run/pg/fence.h"
+#include "tests/sim/cases.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/network.h"
 #include "tests/sim/system.h"
@@ -81,8 +82,11 @@ void loop_step(struct broker *b, struct event *event)
             fail_seed("broker", "%s", a.failure.text ? a.failure.text : err_text(a.failure.error));
         if (model)
             model_before_action(model, &a, network_peer_number(a.route));
+        if (a.type == ACT_JOBS)
+            cases_count_jobs_sent(b->core, &a);
         apply[a.type](b, &a);
     }
+    cases_count_breakers(b->core);
     if (model)
         model_check_core_after_event(model, event, world.checks.recounts);
 }

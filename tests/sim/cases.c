@@ -1,7 +1,8 @@
-/* cases.c: counts what each commit has done to jobs with steps, for the summary. It checks
- * nothing. */
+/* cases.c: counts what each commit has done to jobs with steps, and what becomes of failing
+ * workers, for the summary. It checks nothing. */
 #include "tests/sim/cases.h"
 
+#include "broker/core/jobs/inner.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/model/model_flow.h"
 
@@ -80,5 +81,45 @@ void cases_count_batch(const struct batch *b, bool crashes)
         COUNT_CASE(unreported, asked->flags & JOB_STEPS && op->update.attempt &&
                                    slice_is(op->update.attempt->message, RUN_UNREPORTED_TEXT));
         COUNT_CASE(from_start, op->update.from_start && asked->flags & JOB_STEPS);
+    }
+}
+
+/* ---- failing workers ---- */
+
+/* `now` is NULL if the breaker is gone. */
+static void count_breaker_cases(const struct breaker *was, const struct breaker *now)
+{
+    bool closed = now && was->state == BREAKER_ON_TRIAL && now->state == BREAKER_CLOSED;
+    COUNT_CASE(on_trial, now && now->state == BREAKER_ON_TRIAL && was->state == BREAKER_CLOSED);
+    COUNT_CASE(trial_job, now && now->trial && now->trial != was->trial);
+    COUNT_CASE(forgiven, !now && was->state == BREAKER_ON_TRIAL);
+    COUNT_CASE(set_aside, now && now->state == BREAKER_SET_ASIDE && was->state != now->state);
+    COUNT_CASE(returned, !now && was->state == BREAKER_SET_ASIDE);
+    COUNT_CASE(trial_closed, closed && !now->runs.vouched);
+    COUNT_CASE(vouched, closed && now->runs.vouched);
+}
+
+void cases_count_breakers(const struct core *core)
+{
+    static struct breaker seen[WORKERS][NAMES];
+    for (unsigned w = 0; w < world.plan.workers; w++) {
+        const struct session *s = session_find(core, world.known_workers[w].session);
+        for (unsigned k = 0; k < NAMES; k++) {
+            const struct breaker *b =
+                s ? breaker_find(s, BREAKER_RUNS, slice_str(kind_names[k])) : NULL;
+            if (s && s->state != SESSION_LAPSED)
+                count_breaker_cases(&seen[w][k], b);
+            if (b || seen[w][k].state != BREAKER_CLOSED)
+                seen[w][k] = b ? *b : (struct breaker){0};
+        }
+    }
+}
+
+void cases_count_jobs_sent(const struct core *core, const struct action *a)
+{
+    for (uint32_t i = 0; i < a->jobs.count; i++) {
+        const struct lane *lane = lane_at(core, a->jobs.jobs[i]->head.lane);
+        COUNT_CASE(last_able, lane_able_servers(lane) == 0 &&
+                                  breaker_is_open(a->jobs.session, BREAKER_RUNS, lane->kind));
     }
 }

@@ -6,6 +6,7 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/network.h"
 #include "tests/sim/trace.h"
+#include "tests/sim/work.h"
 #include "tests/sim/worker.h"
 
 #define HOUR_MS        3600000
@@ -114,6 +115,19 @@ static bool jump_monotonic_clock_or_suspend(struct process *p, uint64_t ms)
 static bool make_job_starts_fail(struct process *p, uint64_t ms)
 {
     worker_make_starts_fail(p, ms);
+    return true;
+}
+
+/* A backlog gives the broker enough runs to compare this worker with the others. */
+static bool make_runs_fail(struct process *p, uint64_t ms)
+{
+    struct process *client = world.clients[0];
+    worker_make_runs_fail(p, ms + BACKLOG_JOBS * world.plan.job_ms);
+    if (!process_is_awake(client))
+        return true;
+    struct process *before = process_switch_to(client);
+    submit_backlog(client);
+    process_switch_to(before);
     return true;
 }
 

@@ -155,9 +155,12 @@ static bool print_summary_and_check_coverage(const struct tally *t)
     };
     bool all = print_and_check_counts("faults", t->faults, faults, FAULT_KINDS);
     all = print_and_check_counts("features", t->features, features, FEATURES) && all;
-    all = print_and_check_counts("steps", t->cases, cases, FIRST_RARE_CASE) && all;
-    (void)print_and_check_counts("steps, rarely", t->cases + FIRST_RARE_CASE,
-                                 cases + FIRST_RARE_CASE, CASES - FIRST_RARE_CASE);
+    all = print_and_check_counts("failing workers", t->cases, cases, FIRST_STEP_CASE) && all;
+    all = print_and_check_counts("steps", t->cases + FIRST_STEP_CASE, cases + FIRST_STEP_CASE,
+                                 FIRST_RARE_CASE - FIRST_STEP_CASE) &&
+          all;
+    (void)print_and_check_counts("rarely", t->cases + FIRST_RARE_CASE, cases + FIRST_RARE_CASE,
+                                 CASES - FIRST_RARE_CASE);
     printf("%" PRIu64 " seed%s, %.1f virtual hours, %" PRIu64 " jobs, %" PRIu64 " runs, %" PRIu64
            " frames, %" PRIu64 " commits: no violation\n",
            t->seeds, t->seeds == 1 ? "" : "s", (double)t->virtual_ms / 3600000, t->jobs, t->runs,

@@ -7,12 +7,15 @@
 #include "tests/sim/replay.h"
 #include "tests/sim/world.h"
 
+#define BACKLOG_JOBS     30
 #define PADDING_BYTES    4000
 #define LARGE_BYTES_MOST 250000
 
 /* work_submits.c */
 void submits_init(void);
 void submit_random_jobs(struct process *client);
+/* Submits BACKLOG_JOBS plain jobs of one queue and kind. */
+void submit_backlog(struct process *client);
 /* Submits the children and the collector of the call with this origin, mostly to `queue`. Call it
  * in the turn of a client. */
 void submit_jobs_of_call(uint64_t id, struct slice origin, const char *queue);

@@ -335,3 +335,15 @@ void submit_random_jobs(struct process *client)
         source->position += source->hash != 0;
     }
 }
+
+void submit_backlog(struct process *client)
+{
+    struct draft d = {.job.options = job_options_none, .batch = NO_NAME};
+    d.job.kind = kind_names[random_index(world.plan.names)];
+    SET(&d, queue, "%s", queue_names[random_index(world.plan.names)]);
+    SET(&d, max_attempts, "%u", 1 + random_index(3));
+    SET(&d, backoff, "fixed:%" PRIu64 "ms", world.plan.pace_ms);
+    for (unsigned i = 0; i < BACKLOG_JOBS; i++)
+        if (!client_submit_job(client, &d.job, 0, NO_NAME))
+            return;
+}

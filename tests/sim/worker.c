@@ -39,7 +39,8 @@ struct host {
     struct job *waiting; /* linked by `next`, oldest first */
     struct queue_list queues;
     struct slice kinds[NAMES];
-    uint64_t broken_until_ms; /* until then, by the world's time, every run fails to start */
+    uint64_t broken_until_ms;  /* until then, by the world's time, every run fails to start */
+    uint64_t failing_until_ms; /* until then, every run starts and fails */
     uint64_t give_up_ms;
 };
 
@@ -102,6 +103,8 @@ static void choose_outcome(const struct host *h, struct job *job)
         return;
     if (world.now_ms < h->broken_until_ms)
         set_unsuccessful_outcome(job, OUTCOME_FAILED, "not_executable");
+    else if (world.now_ms < h->failing_until_ms)
+        set_unsuccessful_outcome(job, OUTCOME_FAILED, "broken");
     else if (!world.calm && USES(holds) && chance(10))
         set_unsuccessful_outcome(job, OUTCOME_SNOOZED, "later");
     else if (!world.calm && USES(retries) && chance(30))
@@ -159,6 +162,8 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
 {
     bool lasts = !world.calm && chance(5);
     uint64_t ms = random_ms(lasts ? 2 * world.plan.lease_ms : world.plan.job_ms);
+    if (world.now_ms < h->failing_until_ms)
+        ms = min_u64(ms, 5);
     struct replay *replay = replay_begin(&h->process, job->id, job->run, job->lane->queue);
     *slot = (struct slot){job, replay ? NEVER : now_ms + ms, NEVER, replay};
     if (USES(checkpoints) && chance(50))
@@ -429,6 +434,11 @@ void worker_resize_randomly(struct process *p)
 void worker_make_starts_fail(struct process *p, uint64_t ms)
 {
     host_of(p)->broken_until_ms = world_extend_fault_time(ms);
+}
+
+void worker_make_runs_fail(struct process *p, uint64_t ms)
+{
+    host_of(p)->failing_until_ms = world_extend_fault_time(ms);
 }
 
 static void visit_held_runs_in_bundles(const struct list *bundles, model_visit_fn *visit, void *ctx)

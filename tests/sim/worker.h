@@ -16,6 +16,8 @@ void worker_drain(struct process *p);
 void worker_resize_randomly(struct process *p);
 /* Makes the worker's runs fail as not executable for the next `ms`. */
 void worker_make_starts_fail(struct process *p, uint64_t ms);
+/* Makes the worker's runs start, and then fail at once, for the next `ms`. */
+void worker_make_runs_fail(struct process *p, uint64_t ms);
 /* Calls `visit` for each run that the worker holds or that is on its way to it. The model uses
  * this. */
 void worker_each_run(unsigned worker, model_visit_fn *visit, void *ctx);

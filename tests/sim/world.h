@@ -37,10 +37,11 @@ enum feature {
     FEATURES
 };
 
-enum step_case {
+enum sim_case {
 #define CASE(name, text) CASE_##name,
 #include "tests/sim/cases.def"
     CASES,
+    FIRST_STEP_CASE = CASE_replayed,
     FIRST_RARE_CASE = CASE_woken_in_snooze
 };
 

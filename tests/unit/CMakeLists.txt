@@ -2,8 +2,8 @@
 
 # Each takes seconds, so it starts early, and `./run test quick` leaves it out.
 set(slow proto.base.map proto.settings.yaml.yaml broker.core.clients.waits broker.core.jobs.due
-         broker.core.requests.questions broker.store.backup.backup broker.store.backup.failures
-         broker.store.lmdb.damage broker.store.lmdb.diskfull broker.store.ops.list
+         broker.core.jobs.set_aside broker.core.requests.questions broker.store.backup.backup
+         broker.store.backup.failures broker.store.lmdb.damage broker.store.lmdb.diskfull broker.store.ops.list
          broker.store.random broker.store.room
          client.cron.cron_random client.cron.plan client.cron.zone.zones client.lib.default_timeout)
 

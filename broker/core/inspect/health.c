@@ -60,12 +60,12 @@ void health_judge(const struct health_inputs *s, struct health *ret)
 
 /* ---- the inputs ---- */
 
-/* For a worker that handles every kind: whether there is a band that it does not shun. */
+/* For a worker that handles every kind: whether there is a band without an open breaker. */
 static bool any_open(const struct queue *q, const struct session *s)
 {
     for (size_t i = 0; i < q->open.count; i++)
-        if (!start_failures_is_shunned(
-                s, CONTAINER_OF(q->open.nodes[i], const struct band, node)->lane->kind))
+        if (!breakers_any_open(s,
+                               CONTAINER_OF(q->open.nodes[i], const struct band, node)->lane->kind))
             return true;
     return false;
 }
@@ -79,8 +79,7 @@ static bool queue_has_work(const struct core *core, const struct queue *q, const
         return any_open(q, s);
     for (uint32_t i = 0; i < s->kind_count; i++) {
         const struct lane *lane = lane_find(core, q->name, s->kinds[i]);
-        for (int p = 0; lane && !start_failures_is_shunned(s, lane->kind) && p < PRIORITY_COUNT;
-             p++)
+        for (int p = 0; lane && !breakers_any_open(s, lane->kind) && p < PRIORITY_COUNT; p++)
             if (lane->bands[p] && heap_has(&lane->bands[p]->node))
                 return true;
     }

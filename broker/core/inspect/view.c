@@ -1,6 +1,5 @@
 /* view.c: what people see of a job: its stored record, and where it is right now. */
 #include "broker/core/inspect/inner.h"
-#include "broker/core/jobs/start_failures.h"
 
 const char *waits_name(enum waits_reason reason)
 {
@@ -15,6 +14,7 @@ const char *waits_name(enum waits_reason reason)
         [WAITS_BEHIND] = "behind",
         [WAITS_RESTART] = "restart",
         [WAITS_CANNOT_START] = "cannot_start",
+        [WAITS_SET_ASIDE] = "set_aside",
         [WAITS_APART] = "apart",
         [WAITS_LIMIT] = "limit",
         [WAITS_RATE] = "rate",
@@ -44,6 +44,8 @@ const char *waits_text(enum waits_reason reason)
         [WAITS_RESTART] = "the broker restarted, and a worker may still be running it",
         [WAITS_CANNOT_START] =
             "every worker that handles this kind failed to start it; run muster workers to see why",
+        [WAITS_SET_ASIDE] = "the only free workers are on trial or set aside, because they keep "
+                            "failing this kind; see muster workers",
         [WAITS_APART] = "its workers are busy with jobs that repeatedly lost their worker and are "
                         "being isolated to find the cause",
         [WAITS_BATCH] = "it is waiting for its batches",

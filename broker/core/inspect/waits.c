@@ -193,7 +193,7 @@ static void explain_busy_lane(const struct explainer *ex, const struct lane *lan
 
 static bool is_busy_lane_reason(enum waits_reason reason)
 {
-    return reason == WAITS_BEHIND || reason == WAITS_NO_CREDIT;
+    return reason == WAITS_BEHIND || reason == WAITS_NO_CREDIT || reason == WAITS_SET_ASIDE;
 }
 
 static void explain_wait_behind_first(const struct explainer *ex, const char *what,

@@ -110,6 +110,8 @@ static bool has_symptom(const struct core *core, const struct session *s,
         return has_lasted(core, &s->symptoms.reconnects, streak_ms(core));
     if (symptom == SYMPTOM_LINK_SLOW)
         return has_lasted(core, &s->symptoms.transfer, TRANSFER_MAX_MS / 2);
+    if (symptom == SYMPTOM_SET_ASIDE)
+        return set_aside_any(s);
     return s->symptoms.unresponsive.count && s->state != SESSION_LAPSED;
 }
 
@@ -169,6 +171,15 @@ static void describe_unresponsive(struct unresponsive_processes unresponsive, co
                    several ? "they are" : "it is");
 }
 
+static void describe_set_aside(const struct breaker *b, const char *who, struct worker_warning *ret)
+{
+    ret->code = "worker_fails_jobs";
+    (void)snprintf(ret->text, sizeof ret->text,
+                   "%s is set aside: it failed %" PRIu32 " %.*s jobs in a row while other workers "
+                   "completed theirs; see muster workers for the error",
+                   who, b->runs.streak, SLICE_FMT(b->kind));
+}
+
 static void append_link_delay(uint64_t delay_ms, struct worker_warning *warning)
 {
     char delay[DURATION_TEXT_BYTES];
@@ -206,9 +217,12 @@ static bool describe(const struct core *core, struct affected workers, enum work
         describe_reconnects(core, &s->symptoms.reconnects, who, ret);
     else if (symptom == SYMPTOM_LINK_SLOW)
         describe_transfer(core, &s->symptoms.transfer, who, ret);
+    else if (symptom == SYMPTOM_SET_ASIDE)
+        describe_set_aside(set_aside_any(s), who, ret);
     else
         describe_unresponsive(s->symptoms.unresponsive, who, ret);
-    if (symptom != SYMPTOM_APP_UNRESPONSIVE && s->flight.delay_ms >= LONG_ROUND_TRIP_MS)
+    bool of_link = symptom != SYMPTOM_APP_UNRESPONSIVE && symptom != SYMPTOM_SET_ASIDE;
+    if (of_link && s->flight.delay_ms >= LONG_ROUND_TRIP_MS)
         append_link_delay(s->flight.delay_ms, ret);
     if (workers.count > 1)
         append_other_workers(workers.count - 1, ret);

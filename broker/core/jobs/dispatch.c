@@ -279,8 +279,10 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
         lane_update_limiter_usage(core, band->lane,
                                   job->unsent ? LIMITED_AWAITS_COMMIT : LIMITED_STARTS);
         meter_latency(core, band->lane->queue, LATENCY_WAIT, core_us_since(core, job->head.due_ms));
-        if (s->faults.count > 0)
+        if (s->breakers[BREAKER_STARTS].count > 0)
             start_failures_begin_trial(core, s, job);
+        if (s->breakers[BREAKER_RUNS].count > 0)
+            set_aside_begin_trial(core, s, job);
     }
     if (list_empty(&s->granting))
         list_push_back(&core->granting, &s->granting);
@@ -324,7 +326,7 @@ static void fill_slots(struct core *core)
             continue;
         if (!core->refused)
             return;
-        suspects_set_aside(core, core->refused);
+        suspects_move_apart(core, core->refused);
     }
 }
 

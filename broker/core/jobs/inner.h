@@ -227,15 +227,51 @@ void send_unsent_jobs(struct core *core, struct batch *batch);
 /* ---- idle.c ---- */
 void idle_tick(struct core *core);
 
+/* ---- breakers.c ---- */
+struct breaker *breaker_find(const struct session *s, enum breaker_type type, struct slice kind);
+bool breaker_is_open(const struct session *s, enum breaker_type type, struct slice kind);
+/* Whether the session gets only trial jobs of the kind, for whatever reason. */
+bool breakers_any_open(const struct session *s, struct slice kind);
+/* Records the error in the breaker, which is created if needed. NULL: the core has failed. */
+struct breaker *breaker_on_failure(struct core *core, struct session *s, enum breaker_type type,
+                                   struct slice kind, const struct run_end *end);
+/* Remembers a failed job. Returns false if it is one of the last few. */
+bool breaker_add_job(struct breaker *b, uint64_t id);
+bool breaker_has_failed_job(const struct breaker *b, uint64_t id);
+/* Moves the breaker to an open state, and publishes worker.failing unless that is only a trial. */
+void breaker_open(struct core *core, const struct session *s, struct breaker *b,
+                  enum breaker_state state);
+/* Closes the breaker silently, and keeps what it has counted. */
+void breaker_close(struct core *core, const struct session *s, struct breaker *b);
+/* Frees the breaker, and publishes worker.recovered if it had published worker.failing. */
+void breaker_remove(struct core *core, struct session *s, struct breaker *b);
+/* Frees all of the session's breakers silently. */
+void breakers_clear(struct core *core, struct session *s);
+/* The session begins (1) or ceases (-1) to serve the lane. */
+void breakers_count_in_lane(const struct session *s, struct lane *lane, int change);
+
+/* ---- set_aside.c: kinds that a session fails while others complete them ---- */
+/* Call these two before the job changes. */
+void set_aside_on_failure(struct core *core, const struct job *job, const struct run_end *end);
+void set_aside_on_completion(struct core *core, const struct job *job);
+/* Whether a session with failed runs may get the first job of the band. */
+bool set_aside_allow_job(const struct core *core, const struct session *s, const struct band *band,
+                         bool prefetch);
+/* Records the job as a trial, if the session gets only trials of its kind. */
+void set_aside_begin_trial(struct core *core, struct session *s, const struct job *job);
+/* Ends all of the session's trials, and whatever it is set aside for, at a person's request. */
+void set_aside_resume(struct core *core, struct session *s);
+/* Returns the breaker of a kind for which the session is set aside, or NULL. */
+const struct breaker *set_aside_any(const struct session *s);
+/* Call this about once a second. */
+void set_aside_tick(struct core *core);
+
 /* ---- start_failures.c: kinds that a session's host fails to start ---- */
 /* Records that the session could not start the job. Call this after the job has changed. */
 void start_failures_add(struct core *core, struct session *s, const struct job *job,
                         const struct run_end *end);
 /* Clears the session's failures for the job's kind, because the job did start there. */
 void start_failures_on_success(struct core *core, struct session *s, const struct job *job);
-/* Whether the session has failed to start this kind so often that it gets only occasional trial
- * jobs. */
-bool start_failures_is_shunned(const struct session *s, struct slice kind);
 /* Whether a session with start failures may get the first job of the band. */
 bool start_failures_allow_job(const struct core *core, const struct session *s,
                               const struct band *band, bool prefetch);
@@ -243,7 +279,6 @@ bool start_failures_allow_job(const struct core *core, const struct session *s,
 void start_failures_begin_trial(struct core *core, struct session *s, const struct job *job);
 /* Allows the next trial at once, because this job was never sent and has shown nothing. */
 void start_failures_end_trial_pause(struct core *core, struct session *s, const struct job *job);
-void start_failures_clear(struct core *core, struct session *s);
 void start_failures_tick(struct core *core);
 uint64_t start_failures_deadline(const struct core *core);
 

@@ -158,7 +158,7 @@ static void find_servers(const struct core *core, struct lane *lane)
         if (!s->serving || !session_handles(s, lane))
             continue;
         lane->servers++;
-        lane->shunners += start_failures_is_shunned(s, lane->kind);
+        breakers_count_in_lane(s, lane, 1);
     }
 }
 

@@ -4,6 +4,7 @@
 #define BROKER_CORE_JOBS_LANES_H
 
 #include "broker/core/core.h"
+#include "broker/core/jobs/breakers.h"
 #include "broker/core/jobs/jobs.h"
 #include "proto/base/heap.h"
 #include "proto/base/list.h"
@@ -72,8 +73,8 @@ struct lane {
     struct list of_kind;                /* in limiter->lanes */
     struct band *bands[PRIORITY_COUNT]; /* created when needed */
     uint32_t servers;                   /* number of sessions that would take its jobs */
-    uint32_t shunners;                  /* how many of them fail to start this kind */
-    uint16_t stored;                    /* bits of priorities that had rows at the start */
+    uint32_t open_breakers[BREAKER_TYPES]; /* how many of them get only trials of its kind */
+    uint16_t stored;                       /* bits of priorities that had rows at the start */
     uint64_t oldest_ms; /* ready time of the backlog's first job, if known; 0: none */
     uint64_t turn_ms;   /* since when a blocked job waits only for a worker, if known */
     uint64_t batch;     /* the last batch with a SUBMIT to it */
@@ -81,7 +82,23 @@ struct lane {
     /* idle.c: since when it seems to be empty */
     uint64_t empty_batch, empty_ms; /* 0: it is not */
     uint64_t ask_ms;                /* do not ask the store about it before this */
+    /* set_aside.c */
+    uint32_t usual_failures, usual_successes; /* recent runs of workers that were not at fault */
+    uint64_t completed;                       /* runs since the lane was created */
+    uint64_t proven_ms; /* serving clock: the latest grant of a run that has completed */
 };
+
+/* The number of the lane's servers whose hosts can start its kind. */
+static inline uint32_t lane_starters(const struct lane *lane)
+{
+    return lane->servers - lane->open_breakers[BREAKER_STARTS];
+}
+
+/* How many of those are neither on trial nor set aside. */
+static inline uint32_t lane_able_servers(const struct lane *lane)
+{
+    return lane_starters(lane) - lane->open_breakers[BREAKER_RUNS];
+}
 
 struct queue *queue_find(const struct core *core, struct slice name);
 /* Finds or creates a queue. NULL: the core has failed. */

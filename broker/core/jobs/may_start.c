@@ -15,7 +15,9 @@ bool may_start(struct core *core, struct session *s, const struct band *band, bo
             return false;
         s->handled = band->lane->serial;
     }
-    if (s->faults.count > 0 && !start_failures_allow_job(core, s, band, prefetch))
+    if (s->breakers[BREAKER_STARTS].count > 0 && !start_failures_allow_job(core, s, band, prefetch))
+        return false;
+    if (s->breakers[BREAKER_RUNS].count > 0 && !set_aside_allow_job(core, s, band, prefetch))
         return false;
     if (s->suspects > 0 && band_head(band) && !suspects_allow_job(s, band_head(band))) {
         core->refused = band_head(band);
@@ -88,13 +90,19 @@ enum waits_reason lane_wait_reason(const struct core *core, const struct lane *l
         return WAITS_PAUSED;
     if (lane->servers == 0)
         return drain_keeps(core, lane) ? WAITS_DRAINED : WAITS_NO_WORKER;
-    if (lane->servers == lane->shunners)
+    if (lane_starters(lane) == 0)
         return WAITS_CANNOT_START;
+    bool slot_withheld = false;
     LIST_FOREACH (it, &core->hungry) {
         const struct session *s = CONTAINER_OF(it, const struct session, hungry);
-        if (session_handles(s, lane) && !start_failures_is_shunned(s, lane->kind) &&
-            session_queue_room(s, lane->queue) > 0)
+        if (!session_handles(s, lane) || breaker_is_open(s, BREAKER_STARTS, lane->kind))
+            continue;
+        if (lane_able_servers(lane) > 0 && breaker_is_open(s, BREAKER_RUNS, lane->kind))
+            slot_withheld |= session_has_free_slot(s, lane->queue);
+        else if (session_queue_room(s, lane->queue) > 0)
             return WAITS_BEHIND;
     }
+    if (slot_withheld)
+        return WAITS_SET_ASIDE;
     return are_all_servers_reserved(core, lane) ? WAITS_APART : WAITS_NO_CREDIT;
 }

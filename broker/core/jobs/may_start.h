@@ -66,8 +66,8 @@ static inline bool queue_may_start_at_session(const struct session *s, const str
            (!s->queue_slots || session_queue_room(s, q) > 0);
 }
 
-/* Whether the session may get the band's next job, considering the job's kind, the session's start
- * failures and suspects, and whether the job may be prefetched. This is checked before each job is
+/* Whether the session may get the band's next job, considering the job's kind, the session's
+ * breakers and suspects, and whether the job may be prefetched. This is checked before each job is
  * handed out; set core->dispatch_wanted to check again. */
 bool may_start(struct core *core, struct session *s, const struct band *band, bool prefetch);
 

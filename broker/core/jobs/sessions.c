@@ -47,7 +47,8 @@ struct session *session_new(struct core *core, const uint8_t id[SESSION_ID_BYTES
     list_init(&s->granting);
     list_init(&s->jobs);
     strmap_init(&s->kind_set);
-    strmap_init(&s->faults);
+    for (int type = 0; type < BREAKER_TYPES; type++)
+        strmap_init(&s->breakers[type]);
     if (strmap_put(&core->sessions_by_id, slice_of(s->id, SESSION_ID_BYTES), s) != 0) {
         free(s);
         return NULL;
@@ -109,10 +110,11 @@ void session_free(struct core *core, struct session *s)
     list_remove(&s->link);
     strmap_remove(&core->sessions_by_id, slice_of(s->id, SESSION_ID_BYTES));
     core->session_count--;
-    start_failures_clear(core, s);
+    breakers_clear(core, s);
     session_labels_free(core, s);
     strmap_fini(&s->kind_set);
-    strmap_fini(&s->faults);
+    for (int type = 0; type < BREAKER_TYPES; type++)
+        strmap_fini(&s->breakers[type]);
     session_drop_held(core, s);
     free(s);
 }
@@ -209,9 +211,8 @@ static void count_in_lanes(struct core *core, struct session *s, bool in)
                 continue;
             bool was = lane->servers > 0;
             lane->servers = in ? lane->servers + 1 : lane->servers - 1;
-            if (start_failures_is_shunned(s, lane->kind))
-                lane->shunners = in ? lane->shunners + 1 : lane->shunners - 1;
-            if (lane->shunners > 0) /* they may be the only ones left */
+            breakers_count_in_lane(s, lane, in ? 1 : -1);
+            if (lane_able_servers(lane) < lane->servers) /* the others may be the only ones left */
                 core->dispatch_wanted = true;
             if (was != (lane->servers > 0))
                 lane_changed(core, lane);
@@ -324,7 +325,7 @@ static void session_lapse(struct core *core, struct session *s)
     s->hello_pending = 0;
     session_unroute(core, s);
     session_set_lapsed(core, s);
-    start_failures_clear(core, s);
+    breakers_clear(core, s);
     while (!list_empty(&s->jobs)) {
         struct job *job = CONTAINER_OF(s->jobs.next, struct job, link);
         if (job->place == PLACE_STOPPING)

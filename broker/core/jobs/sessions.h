@@ -22,19 +22,6 @@ struct held {
     uint32_t count, cap;
 };
 
-#define FAULT_JOBS 3
-
-/* A kind whose last runs at a session did not start. */
-struct start_failure {
-    struct slice kind, code, message; /* own memory; code and message of the last one */
-    uint64_t jobs[FAULT_JOBS];        /* different jobs, in a row */
-    uint32_t count;                   /* their number; at FAULT_JOBS, the session shuns the kind */
-    uint32_t pause_ms;                /* between trials */
-    uint64_t trial;                   /* ID of the last job given to it as a trial */
-    uint64_t failed_ms, retry_ms;     /* serving clock: the last failure, and the next trial */
-    uint64_t since_ms;                /* Unix ms: the first one */
-};
-
 /* Something that keeps happening, without a long pause. */
 struct streak {
     uint64_t count;             /* 0: there is none */
@@ -94,11 +81,10 @@ struct session {
     struct slice *queue_names, *kinds; /* own memory */
     uint32_t kind_count;
     struct strmap kind_set;
-    uint64_t handled;      /* serial of the last lane that it was found to handle; 0: none */
-    struct strmap faults;  /* kind -> struct start_failure: kinds that its host fails to start;
-                              start_failures.c */
-    struct list jobs;      /* at the worker, or stopping */
-    uint32_t suspects;     /* how many of its jobs are suspects */
+    uint64_t handled; /* serial of the last lane that it was found to handle; 0: none */
+    struct strmap breakers[BREAKER_TYPES]; /* kind -> struct breaker */
+    struct list jobs;                      /* at the worker, or stopping */
+    uint32_t suspects;                     /* how many of its jobs are suspects */
     uint32_t suspects_max; /* the lowest share of any since it had none; suspects.c */
     uint64_t apart_seen;   /* core->apart_serial when it could take none of core->apart */
     struct job **grants;   /* collected for the next JOBS, in memory of this step */
@@ -163,6 +149,11 @@ void session_count_slot(struct session *s, const struct queue *q, int change);
 /* How many more jobs of the queue its slots allow: negative if a HELLO has taken some away, and
  * INT32_MAX if only its credit counts. */
 int32_t session_queue_room(const struct session *s, const struct queue *q);
+/* Whether a job of the queue would start there at once, instead of being prefetched. */
+static inline bool session_has_free_slot(const struct session *s, const struct queue *q)
+{
+    return s->out < s->slots && session_queue_room(s, q) > 0;
+}
 /* Publishes that a person has drained or resumed it, and how many jobs are still running there,
  * when batch `after` is durable. */
 void drain_tell(struct core *core, const struct session *s, uint64_t after);

@@ -51,7 +51,7 @@ void suspects_remove_from_session(struct job *job)
 
 /* ---- suspects that wait ---- */
 
-void suspects_set_aside(struct core *core, struct job *job)
+void suspects_move_apart(struct core *core, struct job *job)
 {
     window_leave(core, job);
     job_drop_args(job);

@@ -24,10 +24,11 @@ void suspects_add_to_session(struct core *core, struct job *job);
 void suspects_remove_from_session(struct job *job);
 
 /* Takes a suspect that no session admits out of its band, so that later jobs can pass. */
-void suspects_set_aside(struct core *core, struct job *job);
-/* Returns to their bands the set-aside suspects that some session would admit to a free slot. */
+void suspects_move_apart(struct core *core, struct job *job);
+/* Returns to their bands the suspects in core->apart that some session would admit to a free slot.
+ */
 void suspects_requeue(struct core *core);
-/* Whether the session would admit a suspect that is set aside. If so, the session must not
+/* Whether the session would admit a suspect in core->apart. If so, the session must not
  * prefetch. */
 bool suspects_any_fits_session(const struct core *core, struct session *s);
 /* Whether all servers of the lane are reserved for suspects. */

@@ -139,7 +139,7 @@ static void fill_ages(struct core *core, const struct queue *q, struct queue_vie
             view->waiting[view->waiting_count++] =
                 (struct waiting_kind){.kind = core_copy(core, 0, lane->kind),
                                       .oldest_ms = age_ms(core, since),
-                                      .no_worker = lane->servers == lane->shunners};
+                                      .no_worker = lane_starters(lane) == 0};
     }
     view->oldest_ready_ms = age_ms(core, ready);
     view->oldest_waiting_ms = age_ms(core, waiting);

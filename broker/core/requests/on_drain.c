@@ -12,6 +12,8 @@ void core_on_drain(struct core *core, const struct event *e)
         if (!session_meant(s, e->drain.who))
             continue;
         session_set_drained(core, s, e->drain.drained);
+        if (!e->drain.drained)
+            set_aside_resume(core, s);
         after = s->batch > after ? s->batch : after;
         found = true;
     }

@@ -74,8 +74,15 @@ static void has_run(struct core *core, struct job *job, const struct run_end *en
     job->head.flags &= ~(uint32_t)(JOB_GIVEN_BACK | JOB_INTERRUPTED);
     if (slice_is(end->code, "process_ended"))
         job->head.flags |= JOB_INTERRUPTED;
-    if (job->session && job->session->faults.count > 0)
+    if (job->session)
         start_failures_on_success(core, job->session, job);
+}
+
+static void fail_run(struct core *core, struct job *job, const struct run_end *end,
+                     enum attempt_outcome outcome, bool park)
+{
+    set_aside_on_failure(core, job, end);
+    change_fail(core, job, end, outcome, park);
 }
 
 /* Appends the worker's message. `text` has room for MESSAGE_MAX_BYTES. */
@@ -101,7 +108,7 @@ static void timed_out(struct core *core, struct job *job, struct run_end *end)
     if (total && end->message.len > 0)
         end->message = total_over(end->message, text);
     named(end, "timeout");
-    change_fail(core, job, end, ATTEMPT_TIMEOUT, total);
+    fail_run(core, job, end, ATTEMPT_TIMEOUT, total);
 }
 
 void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
@@ -123,14 +130,14 @@ void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
         break;
     case OUTCOME_FAILED:
         named(&end, "failed");
-        change_fail(core, job, &end, ATTEMPT_FAILED, false);
+        fail_run(core, job, &end, ATTEMPT_FAILED, false);
         break;
     case OUTCOME_TIMEOUT:
         timed_out(core, job, &end);
         break;
     case OUTCOME_PARKED:
         named(&end, "parked");
-        change_fail(core, job, &end, ATTEMPT_FAILED, true);
+        fail_run(core, job, &end, ATTEMPT_FAILED, true);
         break;
     case OUTCOME_DISCARDED:
         end.code = slice_str("discarded");
@@ -197,8 +204,9 @@ static void completed(struct core *core, struct results *r, struct job *job, uin
     struct end_row *row = &r->rows[r->row_count++];
     hold_frame(core, r);
     r->awaited = r->awaited || job_is_awaited(core, job);
-    if (r->s->faults.count > 0)
+    if (r->s->breakers[BREAKER_STARTS].count > 0)
         start_failures_on_success(core, r->s, job);
+    set_aside_on_completion(core, job);
     if ((d && (d->exit_status >= 0 || d->log.len)) || job->progress) {
         struct run_end end = run_end_of(r->e, at, result);
         change_complete_row(core, job, row, result, &end);

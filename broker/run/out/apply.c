@@ -427,10 +427,11 @@ void apply_store(struct broker *b, const struct action *a)
 
 static void log_worker(const struct action *a)
 {
-    struct log_field fields[5] = {{.key = "worker", .text = a->event.worker}};
+    struct log_field fields[6] = {{.key = "worker", .text = a->event.worker}};
     const struct log_field more[] = {{.key = "kind", .text = a->event.kind},
                                      {.key = "code", .text = a->event.code},
-                                     {.key = "reason", .text = a->event.text}};
+                                     {.key = "reason", .text = a->event.text},
+                                     {.key = "status", .text = a->event.status}};
     bool warn = a->event.topic == TOPIC_WORKER_LOST || a->event.topic == TOPIC_WORKER_FAILING;
     for (size_t i = 0, count = 1; i < sizeof more / sizeof more[0]; i++)
         if (more[i].text.len)
@@ -490,6 +491,7 @@ void apply_publish(struct broker *b, const struct action *a)
                                      .code = a->event.idle ? slice_str("idle") : a->event.code,
                                      .schedule = a->event.schedule,
                                      .text = a->event.text,
+                                     .status = a->event.status,
                                      .nominal_ms = a->event.nominal_ms};
     feed_publish(b->feed, &event, b->now_ms);
 }

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/core/jobs/start_failures.h"
+#include "broker/core/jobs/breakers.h"
 #include "broker/run/out/health_report.h"
 #include "broker/run/out/pairs.h"
 #include "proto/base/text/utf8.h"
@@ -395,19 +395,20 @@ static void put_session(struct map_writer *map, struct slice session)
 
 static void put_failing(struct map_writer *map, const struct core *core, const void *cursor)
 {
-    struct start_failure_view view;
+    struct failing_view view;
     uint32_t count = 0;
-    for (size_t at = 0; core_next_start_failure(core, cursor, &at, &view);)
+    for (struct failing_cursor at = {0}; core_next_failing(core, cursor, &at, &view);)
         count++;
     struct buf *out = put_key(map, "failing");
     wire_array(out, count);
-    for (size_t at = 0; core_next_start_failure(core, cursor, &at, &view);) {
+    for (struct failing_cursor at = {0}; core_next_failing(core, cursor, &at, &view);) {
         struct map_writer inner = wire_map_begin(out);
         put_text(&inner, "kind", view.kind);
         put_text(&inner, "code", view.code);
         put_text(&inner, "message", view.message);
         put_time(&inner, "since", view.since_ms);
         put_time(&inner, "retry_at", view.retry_ms);
+        put_text(&inner, "status", slice_str(view.status));
         wire_map_end(&inner);
     }
 }

@@ -1,6 +1,7 @@
 /* model_starts.c: checks each start against the jobs that the workers really have, and checks that
- * no job waits that could start. Only leases, free slots and bytes in flight are read from the
- * core. */
+ * no job waits that could start. Only leases, free slots, breakers and bytes in flight are read
+ * from the core. */
+#include "broker/core/jobs/inner.h"
 #include "broker/core/state.h"
 #include "proto/base/compare.h"
 #include "tests/sim/model/model_batches.h"
@@ -155,19 +156,36 @@ struct openings {
     bool unsuspected[NAMES][NAMES]; /* one of the free slots is at a worker without suspects */
 };
 
+/* A worker that is on trial or set aside must leave its slot free only while another one is able
+ * to take the job. The model counts those itself. */
+static bool is_withheld(const struct model *m, const struct session *s, int queue, int kind)
+{
+    struct slice name = slice_str(kind_names[kind]);
+    const struct lane *lane = lane_find(m->core, slice_str(queue_names[queue]), name);
+    if (!lane || !breaker_is_open(s, BREAKER_RUNS, name))
+        return false;
+    LIST_FOREACH (it, &m->core->sessions) {
+        const struct session *other = CONTAINER_OF(it, const struct session, link);
+        if (other->serving && session_handles(other, lane) && !breakers_any_open(other, name))
+            return true;
+    }
+    return false;
+}
+
 static void mark_lanes_with_free_slots(const struct model *m, struct openings *o)
 {
     for (unsigned i = 0; i < MODEL_WORKERS; i++) {
         const struct known_worker *k = &m->workers[i];
         const struct session *s = session_find(m->core, k->session);
         if (!k->runs || !s || !session_can_take_job_now(s) || s->out >= s->slots ||
-            s->faults.count > 0 || flight_is_full(&s->flight))
+            s->breakers[BREAKER_STARTS].count > 0 || flight_is_full(&s->flight))
             continue;
         o->any = true;
         for (int lane = 0; lane < NAMES * NAMES; lane++) {
             const struct queue *q = queue_find(m->core, slice_str(queue_names[lane / NAMES]));
-            bool handles =
-                k->queues[lane / NAMES] && k->kinds[lane % NAMES] && session_queue_room(s, q) > 0;
+            bool handles = k->queues[lane / NAMES] && k->kinds[lane % NAMES] &&
+                           session_queue_room(s, q) > 0 &&
+                           !is_withheld(m, s, lane / NAMES, lane % NAMES);
             o->lanes[lane / NAMES][lane % NAMES] |= handles;
             o->unsuspected[lane / NAMES][lane % NAMES] |= handles && s->suspects == 0;
         }

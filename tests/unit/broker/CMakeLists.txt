@@ -1,12 +1,13 @@
-# The core with many jobs, one client and one worker.
-add_library(core_crowd STATIC core/crowd.c)
-target_link_libraries(core_crowd PUBLIC core_harness)
+# The core with many jobs, one client, and one worker or a fleet of them.
+add_library(core_crowd STATIC core/crowd.c core/fleet.c)
+target_link_libraries(core_crowd PUBLIC core_harness PkgConfig::CMOCKA)
 muster_unit(
   core_crowd
   core/clients/dones core/clients/waits core/inspect/explain core/inspect/health
   core/inspect/worker_health core/jobs/due core/jobs/failure_handlers
   core/jobs/group_limits core/jobs/job_states core/jobs/mixed core/jobs/overdue core/jobs/pace
-  core/jobs/limiter core/jobs/marks core/jobs/start_failures core/jobs/unblock core/jobs/window
+  core/jobs/limiter core/jobs/marks core/jobs/set_aside core/jobs/start_failures core/jobs/unblock
+  core/jobs/window
   core/requests/cancel_all core/requests/figures core/requests/questions core/restart
   core/schedules/schedules)
 

@@ -44,6 +44,8 @@
 #max-silence: 0s
 # After a restart, how long running jobs wait for their workers to reconnect.
 #restart-grace: 30s
+# The fewest failures in a row before a worker's kind of job is left to other workers; 0: never.
+#set-aside-after: 3
 
 # Maximum size of a job's args or result.
 #max-payload: 4MiB
