@@ -87,6 +87,28 @@ await runInBrowser(process.argv[2], async (page, more) => {
     away = false;
     await late.getByRole("row", { name: /^w-9 was lost/ }).waitFor();
 
+    // A worker that is set aside needs attention, and one that is on trial does not yet.
+    const failing = await more();
+    const fault = { code: "exit_1", message: "<no folder>", since: new Date() };
+    await failing.route("**/v1/workers", async route => {
+        const [first, ...rest] = await (await route.fetch()).json();
+        const kinds = [{ ...fault, kind: "scan", status: "set_aside" },
+            { ...fault, kind: "print", status: "on_trial" }];
+        await route.fulfill({ json: [{ ...first, name: "stray", failing: kinds }, ...rest] });
+    });
+    await openPage(failing, process.argv[2]);
+    await failing.getByRole("row", { name: /^stray is set aside for scan .*<no folder>/ })
+        .getByRole("link", { name: "View" }).click();
+    await failing.getByText("on trial for print").first().waitFor();
+    const resumed = failing.waitForRequest(/\/v1\/workers\/\w+\/resume/);
+    await failing.getByRole("button", { name: "Resume" }).first().click();
+    await resumed;
+    await openPage(failing, process.argv[2]);
+    await failing.getByRole("row", { name: /^stray is set aside/ }).waitFor();
+    assert.equal(await failing.getByRole("row", { name: /^stray .*print/ }).count(), 0);
+    await failing.unrouteAll({ behavior: "wait" });
+    await failing.close();  // A browser has only six connections, and each page holds one.
+
     // Problems of workers appear only once the session is known, and then all at once.
     const slow = await more();
     const harmless = [{ ...event, worker: "w-idle", code: "idle" },

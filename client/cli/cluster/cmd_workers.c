@@ -30,13 +30,10 @@ static const struct table_column columns[] = {
 };
 
 static const struct table_column failing_columns[] = {
-    {"FAILING ON", "worker", TABLE_TEXT},
-    {"KIND", "kind", TABLE_TEXT},
-    {"SINCE", "since", TABLE_TEXT},
-    {"RETRY AT", "retry_at", TABLE_TEXT},
-    {"CODE", "code", TABLE_TEXT},
-    {"MESSAGE", "message", TABLE_TEXT},
-    {0},
+    {"FAILING ON", "worker", TABLE_TEXT}, {"KIND", "kind", TABLE_TEXT},
+    {"STATUS", "status", TABLE_TEXT},     {"SINCE", "since", TABLE_TEXT},
+    {"RETRY AT", "retry_at", TABLE_TEXT}, {"CODE", "code", TABLE_TEXT},
+    {"MESSAGE", "message", TABLE_TEXT},   {0},
 };
 
 /* The keys that identify a worker in the rows of several brokers: it says the same about itself to
@@ -93,12 +90,15 @@ static void print_workers(const struct cli *cli, const json_t *workers)
     table_print(cli, shown, workers);
 }
 
-/* Prints a table of the kinds that workers cannot start. Each appears once per worker, although
+/* Prints a table of the kinds that are failing at workers. Each appears once per worker, although
  * several brokers may report it. */
-static void print_unstartable_kinds(const struct cli *cli, const json_t *workers)
+static void print_failing_kinds(const struct cli *cli, const json_t *workers)
 {
     size_t w, f;
     json_t *worker, *failing, *rows = json_array();
+    struct table_column shown[sizeof failing_columns / sizeof failing_columns[0]];
+    bool all_cannot_start = true;
+    memcpy(shown, failing_columns, sizeof failing_columns);
     json_array_foreach(workers, w, worker)
     {
         json_t *listed = json_object();
@@ -109,13 +109,19 @@ static void print_unstartable_kinds(const struct cli *cli, const json_t *workers
             (void)json_object_set(listed, json_text(failing, "kind"), failing);
             (void)json_object_set(failing, "worker", json_object_get(worker, "name"));
             (void)json_array_append(rows, failing);
+            const char *status = json_text(failing, "status");
+            all_cannot_start &= !*status || strcmp(status, "cannot_start") == 0;
         }
         json_decref(listed);
     }
     if (json_array_size(rows) > 0)
         (void)putchar('\n');
-    table_trim(cli, failing_columns, rows, "message", 10);
-    table_print(cli, failing_columns, rows);
+    if (all_cannot_start)
+        table_drop_unused(shown, NULL, (const char *const[]){"status", NULL});
+    table_drop_if_wide(cli, shown, rows, "retry_at");
+    table_drop_if_wide(cli, shown, rows, "since");
+    table_trim(cli, shown, rows, "message", 10);
+    table_print(cli, shown, rows);
     json_decref(rows);
 }
 
@@ -191,7 +197,7 @@ static int run_list_workers(struct cli *cli, const void *values, char **args, in
         totals_merge_broker_rows(cli, workers, identity);
         print_workers(cli, workers);
         print_job_progress_table(cli, workers);
-        print_unstartable_kinds(cli, workers);
+        print_failing_kinds(cli, workers);
         print_warnings(cli, workers);
     }
     json_decref(workers);
@@ -316,9 +322,11 @@ const struct cli_command cmd_workers = {
         "A worker that misses three heartbeats is marked suspect and receives no more jobs. When\n"
         "its lease expires, it is considered lost and its jobs run elsewhere. SLOTS is how many\n"
         "jobs it can run concurrently, and BUSY is how many it currently holds.\n\n"
-        "FAILING ON lists workers that could not start a kind of job. After three such failures,\n"
-        "the worker receives only an occasional job of that kind (see RETRY AT) until one runs. A\n"
-        "narrow terminal shows fewer columns. Use --json to see everything.",
+        "FAILING ON lists workers that cannot start a kind of job, keep failing it (on_trial), or\n"
+        "fail it while others complete it (set_aside). After three such failures, a worker "
+        "receives\n"
+        "only an occasional job of that kind until one succeeds.\n\n"
+        "A narrow terminal shows fewer columns. Use --json to see everything.",
 };
 const struct cli_command cmd_workers_drain = {
     .min_args = 1,
@@ -336,5 +344,6 @@ const struct cli_command cmd_workers_resume = {
     .run = run_resume,
     .of_all = true,
     .details =
-        "WORKER is a name, which may match several workers, or at least 8 digits of a session ID.",
+        "WORKER is a name, which may match several workers, or at least 8 digits of a session ID.\n"
+        "A worker that is on trial or set aside also receives jobs as usual again.",
 };

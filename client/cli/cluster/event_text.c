@@ -163,9 +163,10 @@ static void print_worker(const struct cli *cli, const json_t *w)
            json_integer_value(json_object_get(w, "slots")));
     json_array_foreach(json_object_get(w, "failing"), index, failing)
     {
+        bool set_aside = strcmp(json_text(failing, "status"), "set_aside") == 0;
         if (json_is_string(json_object_get(failing, "retry_at"))) /* as in worker.failing */
-            printf(", cannot start %s (%s)", json_text(failing, "kind"),
-                   json_text(failing, "code"));
+            printf(", %s %s (%s)", set_aside ? "set aside for" : "cannot start",
+                   json_text(failing, "kind"), json_text(failing, "code"));
     }
     (void)putchar('\n');
 }

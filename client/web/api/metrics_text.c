@@ -306,7 +306,7 @@ static void write_busy(struct page *p, const struct metric *m, const struct grou
     put_sample_line(p, m, g, sum);
 }
 
-/* Writes how many kinds a worker is given no jobs of, since it cannot start them. */
+/* Writes how many kinds a worker cannot start, or is set aside for. */
 static void write_failing(struct page *p, const struct metric *m, const struct group *g)
 {
     double count = 0;

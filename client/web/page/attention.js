@@ -98,9 +98,13 @@ const findingsToItems = (state, findings = []) =>
     to: viewUrl(""),
   }));
 
+/** Workers that are set aside have their own items. */
 const brokerHealthItems = () => [
   ...findingsToItems("lost", store.stats?.health.reasons),
-  ...findingsToItems("suspect", store.stats?.health.warnings),
+  ...findingsToItems(
+    "suspect",
+    store.stats?.health.warnings?.filter(({ code }) => code !== "worker_fails_jobs"),
+  ),
 ];
 
 // ---- queues ----
@@ -406,17 +410,19 @@ const suspectWorkerItem = ({ name, session, running }) => ({
 });
 
 /** @param {Worker} worker @returns {NamedItem[]} */
-const cannotStartItems = ({ name, session, failing }) =>
-  failing.map((fault) => ({
-    key: `${session} ${fault.kind}`,
-    state: "failed",
-    name,
-    title: `${name} can't start ${fault.kind}`,
-    since: Date.parse(fault.since),
-    text: fault.message ?? fault.code,
-    to: viewUrl("workers"),
-    see: "View",
-  }));
+const failingItems = ({ name, session, failing }) =>
+  failing
+    .filter(({ status }) => status !== "on_trial")
+    .map(({ kind, status, since, message, code }) => ({
+      key: `${session} ${kind}`,
+      state: "failed",
+      name,
+      title: `${name} ${status === "set_aside" ? "is set aside for" : "can't start"} ${kind}`,
+      since: Date.parse(since),
+      text: message ?? code,
+      to: viewUrl("workers"),
+      see: "View",
+    }));
 
 /** @param {Worker[]} workers @param {FeedEvent[]} events @returns {Item[]} */
 function workerProblemItems(workers, events) {
@@ -424,7 +430,7 @@ function workerProblemItems(workers, events) {
   return [
     ...mergeIfMany(lostWorkerItems(workers, events), "workers were lost"),
     ...mergeIfMany(suspects.map(suspectWorkerItem), "workers are not responding"),
-    ...mergeIfMany(workers.flatMap(cannotStartItems), "kinds of jobs can't start"),
+    ...mergeIfMany(workers.flatMap(failingItems), "kinds of jobs fail on a worker"),
   ];
 }
 

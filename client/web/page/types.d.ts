@@ -199,6 +199,7 @@ interface Failing {
   message: string | null;
   since: string;
   retry_at: string | null;
+  status?: "cannot_start" | "on_trial" | "set_aside"; // an older broker knows only the first
 }
 
 interface Worker {

@@ -101,6 +101,7 @@ export function describeWaitReason(job) {
     behind: "other jobs are ahead",
     restart: "its worker has not reconnected yet",
     cannot_start: "no worker can start its command",
+    set_aside: "the free workers keep failing this kind",
     ...HELD,
   });
   const reason = waitReason(job);
@@ -113,7 +114,7 @@ const CONDITIONS = /** @type {[string, string[]][]} */ ([
   ["Due", ["scheduled", "retry"]],
   ["An active queue", ["paused"]],
   ["A worker for this kind", ["no_worker", "drained", "cannot_start"]],
-  ["A free slot", ["no_credit", "restart"]],
+  ["A free slot", ["no_credit", "restart", "set_aside"]],
   ["Its turn", ["behind"]],
 ]);
 
@@ -256,6 +257,14 @@ const ADVICE = {
         ${buttons}
       <//>`;
   },
+
+  set_aside: ({ kind }) => html`
+    <${WhatHappensNext}>
+      <p>
+        It starts when another worker has a free slot, or as a trial. If the free workers are not
+        to blame for failing ${kind}, resume them. <a href=${viewUrl("workers")}>Workers</a>
+      </p>
+    <//>`,
 
   no_credit: () => html`
     <${WhatHappensNext}>

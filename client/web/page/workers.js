@@ -140,6 +140,15 @@ const MARKS = /** @type {Record<string, string>} */ ({
   "worker.drained": "draining",
 });
 
+const FAILING_WORDS = {
+  cannot_start: "cannot start",
+  on_trial: "on trial for",
+  set_aside: "set aside for",
+};
+
+/** @param {Failing} fault */
+const describeFailing = ({ kind, status = "cannot_start" }) => `${FAILING_WORDS[status]} ${kind}`;
+
 /** @typedef {{name: string, host: string, state: string, worker: Worker | null, busy: Busy,
  *             marks: Mark[], runs: Piece[]}} Row */
 
@@ -265,8 +274,10 @@ function RunningKinds({ row: { runs, state, worker } }) {
   if (kinds.length > 3) parts.push(pluralize(kinds.length - 3, "other kind"));
   if (state === "failed" && !failing.length) parts.push("all failing");
   const faults = failing.slice(0, 3).map(
-    ({ kind, message, code }) => html`
-      <div data-state="failed" title=${message ?? code}>cannot start ${kind}</div>`,
+    (fault) => html`
+      <div data-state="failed" title=${fault.message ?? fault.code}>
+        ${describeFailing(fault)}
+      </div>`,
   );
   return html`
     ${parts.map((part, i) => html`${i > 0 && ", "}${part}`)}
@@ -274,11 +285,15 @@ function RunningKinds({ row: { runs, state, worker } }) {
 }
 
 /** @param {{worker: Worker, class?: string}} $ */
-function DrainButton({ worker: { session, drained, running }, class: look = "quiet" }) {
+function DrainButton({ worker: { session, drained, running, failing }, class: look = "quiet" }) {
   const act = drained ? "resume" : "drain";
+  const canEndTrials =
+    !drained && failing.some(({ status }) => status && status !== "cannot_start");
+  const endTrials = () => post(apiPath("workers", session, "resume"));
   const status = running ? `${pluralize(running, "job")} left` : "idle";
   return html`
     ${drained && html`<small>${status}</small> `}
+    ${canEndTrials && html`<${ActionButton} class=${look} label="Resume" run=${endTrials} /> `}
     <${ActionButton} class=${look} key=${act} label=${capitalize(act)}
       run=${() => post(apiPath("workers", session, act))} />`;
 }
@@ -318,9 +333,10 @@ function describeWorker(worker) {
 }
 
 /** @param {{fault: Failing}} $ */
-const StartFailure = ({ fault: { kind, since, message, code } }) => html`
+const FailingKind = ({ fault }) => html`
   <p data-state="failed">
-    Unable to start ${kind} since ${formatTime(since, true)}: ${escapeControls(message ?? code)}
+    ${capitalize(describeFailing(fault))} since ${formatTime(fault.since, true)}:${" "}
+    ${escapeControls(fault.message ?? fault.code)}
   </p>`;
 
 /** Shows the job in each of a worker's slots, and what the worker handles.
@@ -332,7 +348,7 @@ function WorkerDetails({ worker }) {
   const free = worker.slots - worker.running;
   return html`
     <p class="narrow"><${DrainButton} worker=${worker} class="" /></p>
-    ${worker.failing.map((fault) => html`<${StartFailure} fault=${fault} />`)}
+    ${worker.failing.map((fault) => html`<${FailingKind} fault=${fault} />`)}
     <table class="stack">
       <tbody>${jobs?.map((job) => html`<${RunningJobRow} key=${job.id} job=${job} />`)}</tbody>
     </table>

@@ -48,12 +48,12 @@ groups:
         annotations:
           summary: "{{ $value }} more jobs in queue {{ $labels.queue }} failed for good; fix and retry or delete them"
 
-      - alert: MusterKindCannotStart
+      - alert: MusterKindFailsOnWorker
         expr: muster_worker_failing_kinds > 0
         for: 20s
         labels: {severity: ticket}
         annotations:
-          summary: worker {{ $labels.worker }} cannot start {{ $value }} kinds of jobs on its host; other workers run them
+          summary: worker {{ $labels.worker }} cannot start or keeps failing {{ $value }} kinds of jobs; muster workers says why
 
       - alert: MusterHandlersFail
         expr: >-
@@ -114,6 +114,7 @@ groups:
       - alert: MusterWarning
         expr: >-
           muster_warning{warning!~"worker_returns_jobs|worker_reconnects|worker_link_slow|app_unresponsive",
+          warning!="worker_fails_jobs",
           warning!~"no_standby|standby_lags|standby_disk_low|took_over|sql_jobs_wait|sql_jobs_refused"} == 1
         for: 1m
         labels: {severity: ticket}

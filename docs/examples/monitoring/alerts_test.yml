@@ -79,12 +79,12 @@ tests:
           - exp_labels: {severity: ticket, queue: late, state: parked}
             exp_annotations:
               summary: "2 more jobs in queue late failed for good; fix and retry or delete them"
-      - alertname: MusterKindCannotStart
+      - alertname: MusterKindFailsOnWorker
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: ticket, worker: w}
             exp_annotations:
-              summary: worker w cannot start 1 kinds of jobs on its host; other workers run them
+              summary: worker w cannot start or keeps failing 1 kinds of jobs; muster workers says why
       - alertname: MusterHandlersFail
         eval_time: 12m
         exp_alerts:
@@ -203,6 +203,7 @@ tests:
       - {series: 'muster_warning{broker="bad",warning="standby_keys_differ"}', values: "1x20"}
       - {series: 'muster_warning{broker="alone",warning="took_over"}', values: "1x20"}
       - {series: 'muster_warning{broker="bad",warning="app_unresponsive"}', values: "1x20"}
+      - {series: 'muster_warning{broker="bad",warning="worker_fails_jobs"}', values: "1x20"}
       - {series: 'muster_unhealthy_reason{broker="bad",reason="sql_jobs_stopped"}', values: "1x20"}
       - {series: 'muster_sql_jobs_oldest_seconds{broker="bad"}', values: "90x20"}
       - {series: 'muster_sql_jobs_oldest_seconds{broker="good"}', values: "1x20"}
