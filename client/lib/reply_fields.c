@@ -181,6 +181,15 @@ uint64_t field_time_ms(struct slice map, const char *name)
     return time_parse(text, &ms) ? 0 : ms;
 }
 
+struct slice field_job_last_worker(struct slice job)
+{
+    struct slice last = SLICE_EMPTY;
+    struct field_list attempts = field_entries_of(field_value(job, "attempts"));
+    for (struct slice attempt; field_list_next(&attempts, &attempt);)
+        last = attempt;
+    return field_text(last, "worker");
+}
+
 bool field_attempt_failed(struct slice attempt)
 {
     struct slice outcome = field_text(attempt, "outcome");

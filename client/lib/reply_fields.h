@@ -49,6 +49,8 @@ bool field_job_is_gone(struct slice entry, const muster_reply_t *reply);
 enum job_state field_job_state(struct slice entry);
 /* Whether the broker may have dropped the job's args when it ended. */
 bool field_job_ended_without_args(struct slice job);
+/* Returns the worker of the job's last attempt; empty if there is none. */
+struct slice field_job_last_worker(struct slice job);
 /* Whether an attempt failed or timed out. */
 bool field_attempt_failed(struct slice attempt);
 

@@ -38,21 +38,30 @@ static json_t *make_cell(struct slice text, bool keep_whole)
     return cell;
 }
 
-json_t *args_cell(struct slice job)
+static json_t *cell_of(struct slice args, bool is_cut)
 {
-    struct slice cut = field_value(field_value(job, "cut"), "args");
-    struct slice args = cut.len ? field_value(cut, "start") : field_value(job, "args");
     struct wire_reader reader = {args};
     struct wire_token value;
     if (wire_read(&reader, &value) || value.kind == WIRE_NIL)
         return NULL;
     /* An older broker ignores the preview, and sends args of any size. */
     if (value.kind == WIRE_STR || value.kind == WIRE_BIN)
-        return make_cell(value.bytes, !cut.len && args.len <= ARGS_CELL_PREVIEW);
+        return make_cell(value.bytes, !is_cut && args.len <= ARGS_CELL_PREVIEW);
 
     struct buf json;
     buf_init(&json, SIZE_MAX / 2);
     json_t *cell = msgpack_to_json(args, &json) ? NULL : make_cell(buf_slice(&json), false);
     buf_fini(&json);
     return cell;
+}
+
+json_t *args_cell(struct slice job)
+{
+    struct slice cut = field_value(field_value(job, "cut"), "args");
+    return cell_of(cut.len ? field_value(cut, "start") : field_value(job, "args"), cut.len > 0);
+}
+
+json_t *args_cell_of_value(struct slice args)
+{
+    return cell_of(args, false);
 }

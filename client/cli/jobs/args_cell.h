@@ -13,5 +13,7 @@
  * invalid UTF-8 are escaped. A short text, such as a path, is returned whole and without quotes.
  * Other args are cut to ARGS_CELL_WIDTH. */
 json_t *args_cell(struct slice job);
+/* The same for the args themselves, as one msgpack value. */
+json_t *args_cell_of_value(struct slice args);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/interrupt.h"
+#include "client/cli/jobs/parked_report.h"
 #include "client/cli/jobs/wait_display.h"
 #include "client/cli/term/job_progress.h"
 #include "client/lib/reply_fields.h"
@@ -14,8 +15,10 @@
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 
-#define PAUSE_FIRST_MS 10 /* the first pause between two polls; it doubles */
-#define PAUSE_MAX_MS   500
+#define PAUSE_FIRST_MS  10 /* the first pause between two polls; it doubles */
+#define PAUSE_MAX_MS    500
+#define STAGES_CHECK_MS 2000 /* between two searches for an earlier stage with parked jobs */
+#define STAGES_MAX      64   /* the batches that one search reads */
 
 struct waiting {
     const struct cli *cli;
@@ -23,6 +26,7 @@ struct waiting {
     json_t *batch; /* as of the last poll */
     struct progress line;
     json_t *progress; /* in the form of a job's progress, so that it is shown in the same way */
+    uint64_t stages_due_ms; /* when to search the earlier stages; UINT64_MAX: one was reported */
 };
 
 static json_int_t get_integer_field(const json_t *batch, const char *key)
@@ -122,6 +126,44 @@ static void draw_progress(struct waiting *w)
     progress_line(&w->line, text, clock_ms());
 }
 
+/* Adds the batches that this one waits for to the set `stages`. */
+static void add_awaited_stages(json_t *stages, const json_t *batch)
+{
+    size_t i;
+    json_t *name;
+    json_array_foreach(json_object_get(batch, "after"), i, name)
+    {
+        if (json_object_size(stages) < STAGES_MAX)
+            (void)json_object_set_new(stages, json_string_value(name), json_true());
+    }
+}
+
+/* Reports the nearest earlier stage that has parked jobs. Returns false if there is none. */
+static bool report_parked_stage(const struct waiting *w)
+{
+    json_t *stages = json_object(), *stage = NULL;
+    json_int_t parked = 0;
+    add_awaited_stages(stages, w->batch);
+    for (void *it = json_object_iter(stages); it && !parked;
+         it = json_object_iter_next(stages, it)) {
+        const char *name = json_object_iter_key(it);
+        muster_reply_t *reply;
+        if (!fetch_batch(w->cli, name, PAUSE_MAX_MS, &stage, &reply)) {
+            parked = get_integer_field(stage, "parked");
+            add_awaited_stages(stages, stage);
+        }
+        muster_reply_destroy(&reply);
+        if (parked)
+            cli_remark(w->cli,
+                       "batch %s waits for batch %s, which has %" JSON_INTEGER_FORMAT
+                       " parked job%s; see `muster parked list --batch %s`",
+                       w->name, name, parked, parked == 1 ? "" : "s", name);
+    }
+    json_decref(stage);
+    json_decref(stages);
+    return parked > 0;
+}
+
 /* Whether the error may go away by itself, as when a broker comes back. */
 static bool is_transient_error(int error)
 {
@@ -150,6 +192,8 @@ static int poll_until_none_pending(struct waiting *w, muster_reply_t **reply)
             progress_line(&w->line, absence, clock_ms());
         } else if (w->line.shown) {
             draw_progress(w);
+        } else if (clock_ms() >= w->stages_due_ms) {
+            w->stages_due_ms = report_parked_stage(w) ? UINT64_MAX : clock_ms() + STAGES_CHECK_MS;
         }
         clock_sleep_ms(min_u64(pause_ms, limit_ms - passed_ms));
     }
@@ -203,6 +247,12 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
         printf("%s: %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " completed\n", name,
                get_integer_field(w.batch, "completed"), get_integer_field(w.batch, "members"));
     (void)fflush(stdout);
+    if (error == MUSTER_ETIMEOUT)
+        (void)report_parked_stage(&w);
+    const struct parked_totals totals = {(uint64_t)get_integer_field(w.batch, "parked"),
+                                         (uint64_t)get_integer_field(w.batch, "completed")};
+    if (print && !error && totals.parked)
+        parked_report_batch(cli, name, totals);
     int status = error ? cli_reply_error(cli, error, reply,
                                          error == MUSTER_ETIMEOUT
                                              ? "timed out waiting for the batch to finish"

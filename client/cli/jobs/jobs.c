@@ -17,7 +17,10 @@
 #include "proto/json/json.h"
 
 #define ANSWER_BYTES (32u << 20) /* half of what a broker's answer may have */
-#define FEW_JOBS     8           /* not worth measuring before an order */
+#define ERROR_ROOM                                                                                 \
+    30             /* the part of an error that the worker's name must not push off the screen     \
+                    */
+#define FEW_JOBS 8 /* not worth measuring before an order */
 
 static const struct table_column job_columns[] = {
     {"ID", "id", TABLE_TEXT},
@@ -30,8 +33,10 @@ static const struct table_column job_columns[] = {
     {"FAILED", "failures", TABLE_NUMBER},
     {"LOST", "losses", TABLE_NUMBER},
     {"CREATED", "created_at", TABLE_TEXT},
+    {"WORKER", "last_worker", TABLE_TEXT},
     {"ARGS", "args_text", TABLE_TEXT},
     {"ERROR", "error_text", TABLE_TEXT},
+    {"WORKER", "last_worker_piped", TABLE_TEXT}, /* comes last, because scripts count columns */
     {0},
 };
 
@@ -58,7 +63,8 @@ static void add_error_text(json_t *job)
 
 bool job_is_held_back(struct slice reason)
 {
-    static const char *const reasons[] = {"limit", "rate", "hold", "turn", "group", "batch"};
+    static const char *const reasons[] = {"limit", "rate",  "hold",     "turn",
+                                          "group", "batch", "set_aside"};
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
         if (slice_is(reason, reasons[i]))
             return true;
@@ -250,6 +256,10 @@ static void add_to_page(struct jobs_out *out, struct slice entry)
     json_t *job = msgpack_to_jansson(entry);
     if (!out->brief)
         (void)json_object_set_new(job, "args_text", args_cell(entry));
+    struct slice worker = out->shows_worker ? field_job_last_worker(entry) : SLICE_EMPTY;
+    if (worker.len)
+        (void)json_object_set_new(job, out->cli->terminal ? "last_worker" : "last_worker_piped",
+                                  json_stringn((const char *)worker.data, worker.len));
     (void)json_array_append_new(out->page, job);
 }
 
@@ -292,16 +302,27 @@ static void print_brief(const struct jobs_out *out, const json_t *job)
     (void)putchar('\n');
 }
 
-/* GROUP and WAITS appear if needed. On a narrow terminal, minor columns make room for the others.
- */
+static bool has_room_for_worker(const struct jobs_out *out)
+{
+    struct table_column before_error[TABLE_COLUMNS_MAX];
+    memcpy(before_error, out->columns, sizeof before_error);
+    table_drop_unused(before_error, NULL, (const char *const[]){"error_text", NULL});
+    return table_width(before_error, out->page) + ERROR_ROOM <= table_room(out->cli);
+}
+
+/* GROUP, WAITS and WORKER appear if needed. On a narrow terminal, minor columns make room for the
+ * others. */
 static void choose_columns(struct jobs_out *out)
 {
-    static const char *const rare[] = {"group_key", "waits_for", NULL};
+    static const char *const rare[] = {"group_key", "waits_for", "last_worker", "last_worker_piped",
+                                       NULL};
     memcpy(out->columns, job_columns, sizeof job_columns);
     table_drop_unused(out->columns, out->page, rare);
     table_drop_if_wide(out->cli, out->columns, out->page, "created_at");
     table_drop_if_wide(out->cli, out->columns, out->page, "priority");
     table_drop_if_wide(out->cli, out->columns, out->page, "losses");
+    if (out->shows_worker && !has_room_for_worker(out))
+        table_drop_unused(out->columns, NULL, (const char *const[]){"last_worker", NULL});
 }
 
 void jobs_flush(struct jobs_out *out)

@@ -17,16 +17,17 @@ struct jobs_out {
     bool brief; /* people get "ID state" for each job instead of the table */
     bool sum;   /* with brief: prints nothing and only counts them in `summed` */
     size_t summed;
-    const char *says; /* with brief: this text instead of the state, or NULL */
-    bool retried;     /* after an order to retry, do not repeat earlier errors */
-    const char *idle; /* for an order: "nothing to retry", if a job is not in the right state */
-    bool strict;      /* this also applies to jobs that the order did not change */
-    bool read_only;   /* the request is not an order, so jobs_each() may repeat it */
-    unsigned wanted;  /* states (1 << enum job_state) that are not errors after the command */
-    size_t count;     /* printed jobs */
-    bool unhappy;     /* some job is parked, cancelled or expired */
-    int status;       /* for the first job that was missing or in another state */
-    json_t *page;     /* for people: not printed yet */
+    const char *says;  /* with brief: this text instead of the state, or NULL */
+    bool retried;      /* after an order to retry, do not repeat earlier errors */
+    const char *idle;  /* for an order: "nothing to retry", if a job is not in the right state */
+    bool strict;       /* this also applies to jobs that the order did not change */
+    bool read_only;    /* the request is not an order, so jobs_each() may repeat it */
+    bool shows_worker; /* the table has the worker of each job's last attempt */
+    unsigned wanted;   /* states (1 << enum job_state) that are not errors after the command */
+    size_t count;      /* printed jobs */
+    bool unhappy;      /* some job is parked, cancelled or expired */
+    int status;        /* for the first job that was missing or in another state */
+    json_t *page;      /* for people: not printed yet */
     struct table_column columns[TABLE_COLUMNS_MAX];
     int widths[TABLE_COLUMNS_MAX]; /* of the table so far */
 };
@@ -64,7 +65,8 @@ typedef int jobs_ask_fn(void *user, const uint64_t *ids, size_t count, uint64_t 
 int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t *ids, size_t count,
               uint64_t timeout_ms);
 
-/* Whether this is the reason of a job that waits for a limit, hold, group or batch. */
+/* Whether this is the reason of a job that waits for a limit, hold, group or batch, or because the
+ * free workers are set aside. */
 bool job_is_held_back(struct slice reason);
 /* The same for a sleep, wait or call among its steps. */
 bool job_waits_for_step(struct slice reason);

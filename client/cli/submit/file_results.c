@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/jobs/args_cell.h"
 #include "client/cli/jobs/wait_display.h"
 #include "client/cli/submit/line_errors.h"
 #include "client/lib/client.h"
@@ -95,24 +96,28 @@ static void print_acked_ids_in_order(struct file_results *f)
 
 /* ---- from line to end ---- */
 
-static struct file_results_job *new_tracked_job(struct file_results *f, uint64_t line)
+static struct file_results_job *new_tracked_job(struct file_results *f, uint64_t line,
+                                                struct slice args)
 {
     bool results = f->ids || f->wait;
-    struct file_results_job *job = malloc(sizeof *job + (results ? sizeof *job->state : 0));
+    size_t kept = f->wait && args.len <= ARGS_CELL_PREVIEW ? args.len : 0;
+    struct file_results_job *job = malloc(sizeof *job + (results ? sizeof *job->state + kept : 0));
     if (!job)
         return NULL;
     *job = (struct file_results_job){.results = f, .line = line};
     if (!results)
         return job;
-    job->state[0] = (struct file_results_state){0};
+    job->state[0] = (struct file_results_state){.args_len = (uint16_t)kept};
+    if (kept)
+        memcpy(job->state + 1, args.data, kept);
     list_init(&job->state[0].order);
     list_init(&job->state[0].open);
     return job;
 }
 
-struct file_results_job *file_results_add(struct file_results *f, uint64_t line)
+struct file_results_job *file_results_add(struct file_results *f, uint64_t line, struct slice args)
 {
-    struct file_results_job *job = new_tracked_job(f, line);
+    struct file_results_job *job = new_tracked_job(f, line, args);
     if (!job || !f->ids)
         return job;
     (void)pthread_mutex_lock(&f->lock);
@@ -123,7 +128,7 @@ struct file_results_job *file_results_add(struct file_results *f, uint64_t line)
 
 void file_results_skip_line(struct file_results *f, uint64_t line)
 {
-    struct file_results_job *job = f->ids ? new_tracked_job(f, line) : NULL;
+    struct file_results_job *job = f->ids ? new_tracked_job(f, line, SLICE_EMPTY) : NULL;
     if (!job)
         return;
     list_push_back(&f->unprinted, &job->state[0].order);
@@ -153,37 +158,55 @@ void file_results_on_ack(struct file_results_job *job, const struct muster_ack *
         free_if_done(state);
 }
 
-static void record_job_end(struct file_results *f, const char *id, struct slice state,
-                           struct slice code, struct slice message)
+/* Counts a job's end. Returns whether it is to be reported. */
+static bool record_job_end(struct file_results *f, uint64_t id, struct slice state)
 {
     enum job_state known;
     f->ended++;
     f->ended_ms = clock_ms();
     *f->obstacle = '\0';
     if (job_state_parse(state, &known))
-        return;
+        return false;
+    if (known == JOB_PARKED && f->states[known] < PARKED_REPORT_SAMPLE)
+        f->parked[f->states[known]] = id;
     f->states[known]++;
-    if (known == JOB_COMPLETED || f->reported >= max_reported_errors(f->cli))
-        return;
-    f->reported++;
+    return known != JOB_COMPLETED && f->reported++ < max_reported_errors(f->cli);
+}
+
+/* Takes the reference to `input`, which may be NULL. */
+static void report_job_end(struct file_results *f, json_t *input, uint64_t id, struct slice state,
+                           struct slice code, struct slice message)
+{
+    char id_text[MUSTER_ID_TEXT_BYTES], name[16];
+    muster_id_format(id, id_text);
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(state));
     progress_clear(f->progress);
-    (void)cli_error_code(f->cli, EXIT_JOBS, job_state_name(known), "job %s is %s%s%.*s%s%.*s", id,
-                         job_state_name(known), code.len ? ": " : "", SLICE_FMT(code),
-                         message.len ? ": " : "", SLICE_FMT(message));
+    (void)cli_error_code(f->cli, EXIT_JOBS, name, "%s%sjob %s is %s%s%.*s%s%.*s",
+                         input ? json_string_value(input) : "", input ? ": " : "", id_text, name,
+                         code.len ? ": " : "", SLICE_FMT(code), message.len ? ": " : "",
+                         SLICE_FMT(message));
+    json_decref(input);
+}
+
+/* Returns the job's args as people see them, or else the number of its line. */
+static json_t *describe_input(const struct file_results_job *job)
+{
+    json_t *args = args_cell_of_value(slice_of(job->state + 1, job->state[0].args_len));
+    return args ? args : json_sprintf("line %" PRIu64, job->line);
 }
 
 void file_results_on_end(void *user, const struct muster_end *end)
 {
     struct file_results_job *job = user;
     struct file_results *f = job->results;
-    char id[MUSTER_ID_TEXT_BYTES];
-    muster_id_format(end->id, id);
     (void)pthread_mutex_lock(&f->lock);
     if (job->state[0].lost) { /* The job was counted as gone, but its end has come after all. */
         f->gone--;
         f->ended--;
     }
-    record_job_end(f, id, slice_str(end->state), slice_str(end->code), slice_str(end->message));
+    if (record_job_end(f, end->id, slice_str(end->state)))
+        report_job_end(f, describe_input(job), end->id, slice_str(end->state), slice_str(end->code),
+                       slice_str(end->message));
     list_remove(&job->state[0].open);
     free_if_done(job->state);
     if (list_empty(&f->open))
@@ -339,16 +362,15 @@ static void record_ends_from_reply(struct file_results *f, const muster_reply_t 
     struct slice job;
     while (field_list_next(&jobs, &job)) {
         int error;
-        char id[MUSTER_ID_TEXT_BYTES];
-        struct slice why = field_value(job, "error");
+        struct slice why = field_value(job, "error"), state = field_text(job, "state");
         if (!field_is_job(job, reply, &error)) {
             f->gone++;
             f->ended++;
             continue;
         }
-        (void)snprintf(id, sizeof id, "%.*s", SLICE_FMT(field_text(job, "id")));
-        record_job_end(f, id, field_text(job, "state"), field_text(why, "code"),
-                       field_text(why, "message"));
+        if (record_job_end(f, field_job_id(job), state))
+            report_job_end(f, args_cell(job), field_job_id(job), state, field_text(why, "code"),
+                           field_text(why, "message"));
     }
 }
 
@@ -358,7 +380,7 @@ static int await_duplicate_job_ends(struct file_results *f, uint64_t begun_ms)
     size_t count = f->duplicates.len / sizeof *ids, at = 0;
     struct wait_display waiting;
     wait_display_begin(&waiting, f->cli, f->jobs);
-    waiting.preview = CLI_SHORT_PREVIEW;
+    waiting.preview = ARGS_CELL_PREVIEW;
     while (at < count) {
         size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
         uint64_t passed_ms = clock_ms() - begun_ms, limit_ms = cli_wait_ms(f->cli);
@@ -413,6 +435,9 @@ int file_results_await(struct file_results *f)
     (void)pthread_mutex_lock(&f->lock); /* jobs may still be ending */
     progress_clear(f->progress);
     (void)pthread_mutex_unlock(&f->lock);
+    if (!status && f->states[JOB_PARKED])
+        parked_report_jobs(f->cli, f->parked,
+                           (struct parked_totals){f->states[JOB_PARKED], f->states[JOB_COMPLETED]});
     return status ? status : final_exit_status(f);
 }
 

@@ -7,6 +7,7 @@
 #include <pthread.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/jobs/parked_report.h"
 #include "client/cli/term/progress.h"
 #include "proto/base/buf.h"
 #include "proto/base/list.h"
@@ -17,7 +18,8 @@
 struct file_results_job {
     struct file_results *results;
     uint64_t line;
-    bool keyed; /* its idempotency key was derived from the line */
+    bool keyed;  /* its idempotency key was derived from the line */
+    bool member; /* it belongs to the batch of --batch */
     struct file_results_state {
         struct list order; /* in file_results.unprinted */
         struct list open;  /* in file_results.open or file_results.lost */
@@ -26,7 +28,8 @@ struct file_results_job {
         bool missing;      /* the broker did not have the job at the last check */
         bool lost;         /* the job is in file_results.lost */
         bool answered;
-    } state[]; /* one element with --ids or --wait, otherwise none */
+        uint16_t args_len; /* 0 if they are too long to be kept */
+    } state[]; /* one element with --ids or --wait, otherwise none; with --wait, the args follow */
 };
 
 struct file_results {
@@ -43,6 +46,7 @@ struct file_results {
     uint64_t ended_ms;                /* when the last job ended */
     char obstacle[CLI_ABSENCE_BYTES]; /* why no job has ended since then, or "" */
     uint64_t states[JOB_STATE_COUNT];
+    uint64_t parked[PARKED_REPORT_SAMPLE]; /* IDs of the first ones */
     uint64_t gone; /* jobs that the broker no longer has, so their ends are unknown */
 };
 
@@ -52,8 +56,8 @@ void file_results_fini(struct file_results *f);
 /* file_results_add(), file_results_on_end() and file_results_await() take the lock themselves. Call
  * the others with the lock held. */
 
-/* Adds a line that is being sent; NULL when out of memory. */
-struct file_results_job *file_results_add(struct file_results *f, uint64_t line);
+/* Adds a line that is being sent with these args; NULL when out of memory. */
+struct file_results_job *file_results_add(struct file_results *f, uint64_t line, struct slice args);
 /* Adds a line without a job. */
 void file_results_skip_line(struct file_results *f, uint64_t line);
 /* Records the broker's answer for a job; `ack` is NULL if the job was never sent. `job` may be

@@ -50,5 +50,9 @@ int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64
                     uint64_t *ret_id);
 /* After MUSTER_EBATCH_ENDED, says when that was. Does nothing if `name` is NULL. */
 void submit_explain_closed_batch(const struct cli *cli, const char *name);
+/* Warns if any of `duplicates`, an array of job IDs, are not in the batch that `lines` lines were
+ * submitted to. */
+void submit_warn_of_outsiders(const struct cli *cli, const char *name, const struct buf *duplicates,
+                              uint64_t lines);
 
 #endif

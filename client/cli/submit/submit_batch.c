@@ -1,11 +1,13 @@
 /* submit_batch.c: what `submit` does about a batch besides submitting its members: it reports a
- * batch that has ended, and submits the job of --then. */
+ * batch that has ended or lacks some of the jobs, and submits the job of --then. */
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/cli/jobs/search_options.h"
 #include "client/cli/submit/bulk_timeout.h"
 #include "client/cli/submit/submit.h"
 #include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
 
 void submit_explain_closed_batch(const struct cli *cli, const char *name)
 {
@@ -20,6 +22,59 @@ void submit_explain_closed_batch(const struct cli *cli, const char *name)
             cli_remark(cli, "batch %s was cancelled; see `muster batch show %s`", name, name);
     }
     muster_reply_destroy(&reply);
+}
+
+/* The duplicates of a file that are not in the batch that it was submitted to. */
+struct outsiders {
+    const struct cli *cli;
+    const char *batch;
+    uint64_t count;
+    uint64_t unknown; /* jobs that the broker no longer has */
+};
+
+static int count_outsiders(void *user, const uint64_t *ids, size_t count)
+{
+    struct outsiders *o = user;
+    muster_reply_t *reply;
+    int ignored, error = cli_get_previews(o->cli, ids, count, cli_timeout_ms(o->cli), &reply);
+    struct field_list jobs = field_list_of(reply);
+    uint64_t known = 0;
+    for (struct slice job; field_list_next(&jobs, &job);) {
+        if (!field_is_job(job, reply, &ignored))
+            continue;
+        known++;
+        o->count += !slice_is(field_text(job, "batch"), o->batch);
+    }
+    o->unknown += count - min_u64(count, known);
+    muster_reply_destroy(&reply);
+    return error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER ? EXIT_JOBS : 0;
+}
+
+/* Returns how many members the batch lacks to have `expected`; 0 if the broker does not say. */
+static uint64_t count_missing_members(const struct cli *cli, const char *name, uint64_t expected)
+{
+    muster_reply_t *reply;
+    const struct muster_batch_filter filter = {.name = name};
+    int error = muster_batches(cli->client, &filter, cli_timeout_ms(cli), &reply);
+    uint64_t members = error ? 0 : field_number(field_first_entry(reply), "members");
+    muster_reply_destroy(&reply);
+    return error && error != MUSTER_ENOTFOUND ? 0 : expected - min_u64(expected, members);
+}
+
+void submit_warn_of_outsiders(const struct cli *cli, const char *name, const struct buf *duplicates,
+                              uint64_t lines)
+{
+    struct outsiders o = {.cli = cli, .batch = name};
+    (void)search_for_each_id_chunk(duplicates, count_outsiders, &o);
+    if (o.unknown)
+        o.count += min_u64(o.unknown, count_missing_members(cli, name, lines - o.count));
+    if (o.count)
+        cli_remark(cli,
+                   "warning: %" PRIu64
+                   " duplicate%s not in batch %s, so later stages will not wait "
+                   "for %s or see %s; to include %s, submit with a new idempotency key",
+                   o.count, o.count == 1 ? " is" : "s are", name, o.count == 1 ? "it" : "them",
+                   o.count == 1 ? "its result" : "their results", o.count == 1 ? "it" : "them");
 }
 
 int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64_t members,

@@ -52,14 +52,15 @@ struct bulk {
     struct line_errors refusals;
     uint64_t sent, submitted, duplicates, answered;
     uint64_t unknown, unknown_first, unknown_last; /* jobs without an answer, and their lines */
-    uint64_t left_from;         /* the first line that was not sent; 0: all were */
-    uint64_t answered_ms;       /* when the last answer arrived, or nothing was outstanding */
-    const char *away;           /* a broker that jobs wait for, as reported */
-    bool for_lowest;            /* because of their groups, unique keys or batches */
-    bool batch_ended;           /* a line was refused for that */
-    const char *suggested_flag; /* --lines or --null, if a refused line calls for it */
-    uint64_t members;           /* with --then: lines of the batch that it waits for */
-    uint64_t then_id;           /* ID of the --then job; 0 if none was submitted */
+    uint64_t left_from;           /* the first line that was not sent; 0: all were */
+    uint64_t answered_ms;         /* when the last answer arrived, or nothing was outstanding */
+    const char *away;             /* a broker that jobs wait for, as reported */
+    bool for_lowest;              /* because of their groups, unique keys or batches */
+    bool batch_ended;             /* a line was refused for that */
+    const char *suggested_flag;   /* --lines or --null, if a refused line calls for it */
+    uint64_t members;             /* lines for the batch of --batch */
+    struct buf duplicate_members; /* IDs of the earlier jobs that some of them turned out to be */
+    uint64_t then_id;             /* ID of the --then job; 0 if none was submitted */
 };
 
 static struct bulk bulk; /* must outlive the callbacks: the client is closed at the end of main */
@@ -99,6 +100,8 @@ static void on_ack(void *user, const struct muster_ack *ack)
         b->duplicates++;
     else
         b->submitted++;
+    if (!ack->error && ack->duplicate && job->member)
+        (void)buf_append(&b->duplicate_members, &ack->id, sizeof ack->id);
     file_results_on_ack(job, ack);
     b->answered_ms = clock_ms(); /* after all output, which may have had to wait */
     unlock(b);
@@ -200,10 +203,13 @@ static int take_job(struct bulk *b, bool keyed)
 {
     struct new_job *job = &b->line.job;
     uint64_t number = b->lines.number;
-    struct file_results_job *results = file_results_add(&b->results, number);
+    struct file_results_job *results = file_results_add(&b->results, number, job->args);
     if (!results)
         return cli_error(b->cli, MUSTER_ENOMEM, "out of memory");
+    const char *batch = b->values->asked[JOB_OPTION_batch];
     results->keyed = keyed;
+    results->member = batch && slice_is(job_option_text(&job->options, JOB_OPTION_batch), batch);
+    b->members += results->member;
     job->on_ack = on_ack;
     job->on_end = b->values->wait ? file_results_on_end : NULL;
     job->user = results;
@@ -252,8 +258,6 @@ static int take_line(struct bulk *b, struct slice text)
         return cli_error(b->cli, MUSTER_ENOMEM, "out of memory");
     if (keyed)
         *own = (struct job_value){key, strlen(key)};
-    b->members += b->values->then && slice_is(job_option_text(&job->options, JOB_OPTION_batch),
-                                              b->values->asked[JOB_OPTION_batch]);
     return take_job(b, keyed);
 }
 
@@ -299,6 +303,7 @@ static int end_batch(struct bulk *b)
     progress_clear(&b->progress);
     if (b->batch_ended)
         submit_explain_closed_batch(b->cli, v->asked[JOB_OPTION_batch]);
+    submit_warn_of_outsiders(b->cli, v->asked[JOB_OPTION_batch], &b->duplicate_members, b->members);
     if (v->then && b->refusals.count)
         cli_remark(b->cli, "the --then job (%s) was not submitted because some lines were refused",
                    v->then);
@@ -444,6 +449,7 @@ static void begin(struct bulk *b, int fd, uint64_t size)
     idempotency_keys_init(&b->keys, v->asked[JOB_OPTION_idempotency_key], submit_by_content(v));
     b->keys.exact = submit_has_plain_lines(v);
     b->line.gets_key = b->keys.key != NULL;
+    buf_init(&b->duplicate_members, SIZE_MAX / 2);
     line_errors_init(&b->refusals, b->cli, &b->progress);
     file_results_init(&b->results, b->cli, v->ids, v->wait, &b->progress);
     progress_begin(&b->progress, true, size, clock_ms());
@@ -482,6 +488,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     ndjson_fini(&b->line);
     idempotency_keys_fini(&b->keys);
     file_results_fini(&b->results);
+    buf_fini(&b->duplicate_members);
     interrupt_exit_if_caught();
     return status ? status : b->refusals.count ? EXIT_JOBS : EXIT_DONE;
 }
