@@ -1,21 +1,5 @@
 # One image for everything (docs/containers.md): docker build -f compose/Dockerfile -t muster .
 
-# Builds the library packages without binaries. The image does not depend on these two stages:
-# docker build -f compose/Dockerfile --target libraries --output build/packages .
-FROM debian:bookworm-slim AS pack
-RUN apt-get update && apt-get install -y --no-install-recommends \
-        ca-certificates npm ruby python3-setuptools python3-wheel
-WORKDIR /src
-COPY client/sdk/typescript/package*.json client/sdk/typescript/
-RUN npm ci --prefix client/sdk/typescript --no-audit --no-fund --ignore-scripts --omit=optional
-COPY CMakeLists.txt LICENSE ./
-COPY client/package client/package
-COPY client/sdk client/sdk
-RUN sh client/package/pack.sh /packages
-
-FROM scratch AS libraries
-COPY --from=pack /packages /
-
 FROM debian:bookworm-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends \
         cmake ninja-build gcc libc6-dev pkg-config dpkg-dev patchelf tzdata \
@@ -46,7 +30,7 @@ RUN CFLAGS="$(dpkg-buildflags --get CPPFLAGS) $(dpkg-buildflags --get CFLAGS)" \
     && sh client/package/bundle_programs.sh build/bin bundle \
     && sh client/package/prefix.sh bundle /opt/muster
 
-FROM debian:bookworm-slim
+FROM debian:bookworm-slim AS image
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates \
     && rm -rf /var/lib/apt/lists/*
 # New volumes inherit the owner and mode of the directory they are mounted on.
@@ -67,3 +51,24 @@ USER 990:990
 VOLUME /var/lib/muster
 EXPOSE 7680
 CMD ["muster", "up", "--data", "/var/lib/muster", "--listen", "0.0.0.0:7680"]
+
+# Builds the library packages without binaries:
+# docker build -f compose/Dockerfile --target libraries --output build/packages .
+# These two stages follow the image because, without BuildKit, Docker builds every stage up to the
+# target, whether or not the target uses it.
+FROM debian:bookworm-slim AS pack
+RUN apt-get update && apt-get install -y --no-install-recommends \
+        ca-certificates npm ruby python3-setuptools python3-wheel
+WORKDIR /src
+COPY client/sdk/typescript/package*.json client/sdk/typescript/
+RUN npm ci --prefix client/sdk/typescript --no-audit --no-fund --ignore-scripts --omit=optional
+COPY CMakeLists.txt LICENSE ./
+COPY client/package client/package
+COPY client/sdk client/sdk
+RUN sh client/package/pack.sh /packages
+
+FROM scratch AS libraries
+COPY --from=pack /packages /
+
+# The last stage is the default target, so a build without --target produces the image.
+FROM image

@@ -18,6 +18,7 @@ services:
     build:
       context: ..
       dockerfile: compose/Dockerfile
+      target: image # without BuildKit, the default target would also build the libraries
       args:
         MUSTER_BUILD_TYPE: ${MUSTER_BUILD_TYPE:-Release}
         MUSTER_COMMIT: ${MUSTER_COMMIT:-}

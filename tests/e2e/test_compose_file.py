@@ -1,4 +1,5 @@
-"""Tests how compose/ uses its variables. The file is only read, so no Docker engine is needed."""
+"""Tests the variables and build stages of compose/. The files are only read, so no Docker engine is
+needed."""
 import os
 import pathlib
 import re
@@ -38,6 +39,19 @@ class Variables(unittest.TestCase):
                        for name in ("docker-compose.yml", "postgres.yml"))
         clients = re.findall(r"(?m)^  (\w+):.*\n    <<: \*client", plain)
         self.assertEqual(clients, re.findall(r"(\w+): {environment: \*brokers}", pair))
+
+
+class Build(unittest.TestCase):
+    def test_every_stage_before_the_target_is_used(self):
+        """Without BuildKit, Docker builds them all."""
+        services, dockerfile = ((FOLDER / name).read_text()
+                                for name in ("docker-compose.yml", "Dockerfile"))
+        [target] = re.findall(r"(?m)^ {6}target: (\w+)", services)
+        stages = re.findall(r"(?m)^FROM \S+ AS (\w+)$", dockerfile)
+        image = dockerfile.split(f" AS {target}\n")[1].split("\nFROM ")[0]
+        used = re.findall(r"(?m)^COPY --from=(\w+)", image)
+        self.assertEqual(stages[:stages.index(target)], used)
+        self.assertTrue(dockerfile.endswith(f"\nFROM {target}\n"), "the default target is the same")
 
 
 if __name__ == "__main__":
