@@ -93,6 +93,12 @@ static void stop_for(int sig)
         muster_worker_stop(w);
 }
 
+static bool is_stopping(void *user)
+{
+    (void)user;
+    return atomic_load(&signals_taken) > 0;
+}
+
 static bool got_second_signal(void)
 {
     return atomic_load(&signals_taken) > 1;
@@ -356,7 +362,7 @@ static void await_stop_hooks(struct app *app)
 static int run(const struct config *config, const struct supervisor *supervisor)
 {
     struct runners runners = {
-        .host = {supervisor, COMMAND_GRACE_DEFAULT, on_log, on_orphaned, NULL}};
+        .host = {supervisor, COMMAND_GRACE_DEFAULT, on_log, on_orphaned, is_stopping, NULL}};
     (void)config_queues(config, &runners.queues); /* options_read() has checked them */
     struct muster_worker_options options = {
         .brokers = (const char *const *)config->brokers.list,

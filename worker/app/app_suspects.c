@@ -7,9 +7,10 @@
  * SIGKILL is how the kernel enforces a memory limit. Often no job is to blame for that, and extra
  * processes would cause more kills. So a job becomes a suspect only at its second kill, and fewer
  * extra processes are started. */
-#include <sys/wait.h>
+#include <signal.h>
 
 #include "worker/app/app_state.h"
+#include "worker/exec/exit_status.h"
 
 /* The maps need a limit, because jobs that other workers finish are never removed. */
 #define REMEMBERED_MAX (2 * SLOTS_MAX)
@@ -21,11 +22,7 @@
  * an exit status. */
 static bool was_killed_externally(const struct app_process *p)
 {
-    int status = p->end.status;
-
-    if (!p->has_status)
-        return false;
-    return WIFSIGNALED(status) ? WTERMSIG(status) == SIGKILL : WEXITSTATUS(status) == 128 + SIGKILL;
+    return p->has_status && exit_status_is_from_signal(p->end.status, SIGKILL);
 }
 
 /* ---- jobs ---- */

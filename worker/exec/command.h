@@ -24,6 +24,7 @@ struct command_host {
     /* The supervisor has died, so nothing ensures any more that commands end completely. The worker
      * must stop. */
     void (*on_orphaned)(void *user);
+    bool (*is_stopping)(void *user); /* whether the worker has received a signal to stop */
     void *user;
 };
 

@@ -422,6 +422,8 @@ static void conclude(struct exec *x)
     report_lines_repeat_warnings(&x->reports);
     if (x->end.killed_leftovers)
         log_killed_leftovers(x);
+    if (x->end.status)
+        exec_stop_if_host_shuts_down(x->run, x->command, &x->end);
     if (!x->ended || x->end_unknown)
         exec_outcome_failed(x->run, &x->output, "supervision_lost",
                             "the process supervising the command was killed");

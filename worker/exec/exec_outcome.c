@@ -8,10 +8,14 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 #include "worker/exec/exit_status.h"
 #include "worker/exec/script_hints.h"
 #include "worker/lib/handler/pool.h"
+
+#define SHUTDOWN_WAIT_MS 1000u /* how long the worker's signal may follow a command's SIGTERM */
+#define SHUTDOWN_POLL_MS 10u
 
 /* Exit statuses with a special meaning. Others are failures with the code exit_N. */
 static const struct exit_row {
@@ -53,9 +57,9 @@ static void describe(int status, const struct capture *log, char *out, size_t ou
     if (*out)
         return;
     exit_status_describe(status, words);
-    if (signal_has_name(code - 128))
+    if (signal_has_name(code - SHELL_SIGNAL_BASE))
         snprintf(out, out_size, "%s: one of its processes was probably killed by %s", words,
-                 signal_name(code - 128, name));
+                 signal_name(code - SHELL_SIGNAL_BASE, name));
     else
         snprintf(out, out_size, "%s", words);
 }
@@ -141,6 +145,23 @@ bool exec_outcome_if_stopped(muster_run_t *run, enum job_stop stop, const char *
     else if (stop != STOP_NONE)
         run_stopped(run, OUTCOME_RELEASED, "worker_stopped", "the worker was stopped");
     return stop != STOP_NONE;
+}
+
+void exec_stop_if_host_shuts_down(muster_run_t *run, const struct command *command,
+                                  const struct reaper_answer *end)
+{
+    const struct command_host *host = command->host;
+
+    /* A program that handles SIGTERM may exit with any status, such as 255 for ffmpeg. */
+    if (!end->got_sigterm && !exit_status_is_from_signal(end->status, SIGTERM))
+        return;
+    uint64_t until_ms = clock_ms() + SHUTDOWN_WAIT_MS;
+    while (run_stop(run) == STOP_NONE && clock_ms() < until_ms) {
+        if (host->is_stopping(host->user))
+            (void)job_ask_stop(run_current(), STOP_DRAIN);
+        else
+            clock_sleep_ms(SHUTDOWN_POLL_MS);
+    }
 }
 
 bool exec_is_shortage(int system_error)

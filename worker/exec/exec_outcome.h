@@ -33,5 +33,11 @@ void exec_outcome_unstarted(muster_run_t *run, struct command *command, int syst
  * `label`, and may be empty. */
 bool exec_outcome_if_stopped(muster_run_t *run, enum job_stop stop, const char *label,
                              const char *words);
+/* A host that shuts down sends SIGTERM to every process, in any order. If the command has ended
+ * after a SIGTERM and the worker is signalled too, marks the job as stopped by a drain, so that it
+ * loses no attempt. May wait a second for the worker's signal. Call this before setting the
+ * outcome. */
+void exec_stop_if_host_shuts_down(muster_run_t *run, const struct command *command,
+                                  const struct reaper_answer *end);
 
 #endif

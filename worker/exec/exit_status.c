@@ -22,6 +22,12 @@ bool signal_has_name(int sig)
     return sig > 0 && (size_t)sig < sizeof names / sizeof *names && names[sig];
 }
 
+bool exit_status_is_from_signal(int status, int sig)
+{
+    return WIFSIGNALED(status) ? WTERMSIG(status) == sig
+                               : WEXITSTATUS(status) == SHELL_SIGNAL_BASE + sig;
+}
+
 const char *signal_name(int sig, char out[SIGNAL_NAME_BYTES])
 {
     if (signal_has_name(sig))

@@ -29,12 +29,23 @@ struct reaper {
     int status;
 };
 
+/* Returns whether SIGTERM has arrived since the last call. The signal is blocked, so it waits. */
+static bool take_pending_sigterm(void)
+{
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, SIGTERM);
+    return sigtimedwait(&set, NULL, &(struct timespec){0}) == SIGTERM;
+}
+
 static void answer(const struct reaper *r, int error, bool again)
 {
     struct reaper_answer a = {.error = error,
                               .status = r->status,
                               .again = again,
-                              .killed_leftovers = r->killed_leftovers};
+                              .killed_leftovers = r->killed_leftovers,
+                              .got_sigterm = !error && take_pending_sigterm()};
 
     (void)!send(r->control, &a, sizeof a, MSG_NOSIGNAL);
 }

@@ -107,8 +107,10 @@ void serve_outcome_end(muster_run_t *run, const struct serve_child *c)
     char message[MESSAGE_MAX_BYTES - 120]; /* leaves room for how it ended */
     bool half = !serve_line_blank(buf_slice(&c->output));
     const char *label = half ? "" : "last line: ";
-    enum job_stop stop = run_stop(run);
 
+    if (!c->end_unknown)
+        exec_stop_if_host_shuts_down(run, c->command, &c->end);
+    enum job_stop stop = run_stop(run);
     note_exit(run, c);
     if (half)
         serve_line_unended(buf_slice(&c->output), message, sizeof message);

@@ -36,13 +36,20 @@ static void on_log(void *user, bool trouble, const char *text)
     snprintf(r->log + len, sizeof r->log - len, "%s%s\n", trouble ? "! " : "", text);
 }
 
+static bool is_stopping(void *user)
+{
+    (void)user;
+    return false;
+}
+
 void exec_rig_init(struct exec_rig *r, const char *const *commands, size_t count)
 {
     memset(r, 0, sizeof *r);
     r->count = count;
     assert_true(count <= sizeof r->commands / sizeof *r->commands);
     assert_int_equal(supervisor_start(commands, count, &r->supervisor), 0);
-    r->host = (struct command_host){&r->supervisor, {300, 300, 300}, on_log, on_orphaned, r};
+    r->host =
+        (struct command_host){&r->supervisor, {300, 300, 300}, on_log, on_orphaned, is_stopping, r};
     for (size_t i = 0; i < count; i++)
         r->commands[i] = (struct command){.host = &r->host,
                                           .option = "--exec",
