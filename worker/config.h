@@ -20,7 +20,7 @@ struct config {
     struct exec_setting *execs;
     size_t exec_count;
     struct queue_list queues, queue_slots; /* these lists own their names */
-    uint64_t strict, only_check, with_default_queue;
+    uint64_t strict, only_check, with_default_queue, no_stdin;
     uint64_t slots;          /* 0: the number of usable cores */
     uint64_t max_silence_ms; /* 0: the application or the broker decides */
     uint64_t load_ms;        /* 0: a failed start is retried */

@@ -49,6 +49,7 @@ static void name_commands(struct handlers *h, const struct config *config,
         c->kind = one->kind;
         c->text = one->command;
         c->number = i;
+        c->no_stdin = config->no_stdin;
     }
 }
 

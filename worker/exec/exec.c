@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -15,6 +16,7 @@
 #include "proto/base/os/thread.h"
 #include "proto/base/wire_read.h"
 #include "proto/json/json.h"
+#include "proto/settings/setting_name.h"
 #include "worker/exec/capture.h"
 #include "worker/exec/exec_outcome.h"
 #include "worker/exec/exit_status.h"
@@ -34,8 +36,10 @@ struct exec {
     struct command *command;
     struct reaper_ends reaper;
     int cancel, in, out, err;
+    int watched_in;               /* the command's end of `in`, to see whether it was read */
     struct buf input, checkpoint; /* as JSON */
     struct slice arg;             /* the value of MUSTER_ARG; empty if it is unset */
+    bool uses_arg;                /* the command's text mentions MUSTER_ARG */
     size_t written;
     struct exec_output output;
     struct report_lines reports;
@@ -54,6 +58,7 @@ static void close_all(struct exec *x)
 {
     reaper_close_fds(&x->reaper);
     close_fd(&x->in);
+    close_fd(&x->watched_in);
     close_fd(&x->out);
     close_fd(&x->err);
 }
@@ -212,8 +217,15 @@ static int start(struct exec *x)
     if (x->cancel >= 0 && make_child_pipe(&x->in, &theirs[0], true) &&
         make_child_pipe(&x->out, &theirs[1], false) &&
         make_child_pipe(&x->err, &theirs[2], false)) {
-        write_input(x); /* usually this writes everything */
+        if (x->uses_arg && x->command->no_stdin)
+            close_fd(&x->in);
+        else
+            write_input(x); /* usually this writes everything */
         result = spawn(x, theirs);
+    }
+    if (x->uses_arg && x->written && !atomic_load(&x->command->warned_of_stdin)) {
+        x->watched_in = theirs[STDIN_FILENO];
+        theirs[STDIN_FILENO] = -1;
     }
     saved = errno;
     for (int i = 0; i < LAUNCH_FDS; i++)
@@ -409,6 +421,32 @@ static void log_killed_leftovers(struct exec *x)
     host->on_log(host->user, true, line);
 }
 
+static bool has_read_watched_input(const struct exec *x)
+{
+    int unread;
+
+    return x->watched_in >= 0 && ioctl(x->watched_in, FIONREAD, &unread) == 0 &&
+           (size_t)unread < x->written;
+}
+
+/* A command that has its args in MUSTER_ARG probably reads them again by accident. */
+static void warn_once_of_stdin(const struct exec *x)
+{
+    const struct command_host *host = x->command->host;
+    char id[MUSTER_RUN_ID_BYTES], line[MESSAGE_MAX_BYTES];
+
+    if (atomic_exchange(&x->command->warned_of_stdin, true))
+        return;
+    snprintf(
+        line, sizeof line,
+        "job %s (%s): the command uses $MUSTER_ARG but also read the args from standard "
+        "input, where programs such as ffmpeg take them for key presses; unless the command "
+        "needs that input, %s",
+        muster_run_id(x->run, id), x->command->kind,
+        flag_or_key("start the worker with --no-stdin", "set `no-stdin: true` under `worker`"));
+    host->on_log(host->user, true, line);
+}
+
 static void fail_misread_redirection(struct exec *x)
 {
     exit_status_store_in_run(x->run, x->end.status);
@@ -422,6 +460,8 @@ static void conclude(struct exec *x)
     report_lines_repeat_warnings(&x->reports);
     if (x->end.killed_leftovers)
         log_killed_leftovers(x);
+    if (has_read_watched_input(x))
+        warn_once_of_stdin(x);
     if (x->end.status)
         exec_stop_if_host_shuts_down(x->run, x->command, &x->end);
     if (!x->ended || x->end_unknown)
@@ -470,6 +510,7 @@ void exec_run(muster_run_t *run, void *user)
         .reaper = {-1, -1},
         .cancel = -1,
         .in = -1,
+        .watched_in = -1,
         .out = -1,
         .err = -1,
         .kill_ms = UINT64_MAX,
@@ -479,12 +520,13 @@ void exec_run(muster_run_t *run, void *user)
     buf_init(&x.input, INPUT_MAX);
     buf_init(&x.checkpoint, CHECKPOINT_MAX_BYTES * JSON_GROWTH);
     report_lines_init(&x.reports, run, &x.output.log);
+    x.uses_arg = shell_mentions_variable(x.command->text, "MUSTER_ARG");
     err = prepare(&x);
     x.arg = err ? SLICE_EMPTY : plain_arg(&x);
     if (err) {
         muster_run_fail(run, err == MUSTER_EPROTO ? "invalid_args" : "no_memory",
                         "the args could not be encoded as JSON", 0);
-    } else if (!x.arg.len && shell_mentions_variable(x.command->text, "MUSTER_ARG")) {
+    } else if (!x.arg.len && x.uses_arg) {
         park_without_arg(run);
     } else if ((err = run_command(&x))) {
         could_not_start(&x, err, errno);

@@ -3,6 +3,7 @@ processes."""
 import functools
 import json
 import os
+import re
 import timeit
 
 from lib.cluster import SMALL_PAYLOAD, Case
@@ -47,6 +48,38 @@ class Argument(CommandCase):
             """printf 'checkpoint "%032766d"\\nagain 0s\\n' 0 >&3; exit 75"""],
             json.dumps("x" * 32768))
         self.assertEqual(job["result"], ["0" * 32766, "x" * 32768])
+
+
+class StandardInput(CommandCase):
+    KINDS = {"both": 'echo "$MUSTER_ARG:$(cat)"', "input": 'echo "$MUSTER_ARGS:$(cat)"'}
+
+    def result(self, kind, args="quiz"):
+        return self.json("submit", kind, json.dumps(args), "--wait")["result"]
+
+    @staticmethod
+    def warned_kinds(worker):
+        worker.stop()
+        return re.findall(r"job \w+ \((\S+)\): .* start the worker with --no-stdin", worker.log())
+
+    def test_no_stdin_empties_it_only_for_commands_that_mention_the_variable(self):
+        settings = self.cluster.folder / "worker.yaml"
+        settings.write_text("no-stdin: true\n")
+        for flag in "--no-stdin", f"--config={settings}":
+            worker = self.cluster.start_worker(flag, kinds=self.KINDS)
+            self.assertEqual([self.result("both"), self.result("both", 7), self.result("input")],
+                             ["quiz:", "7:", ':"quiz"'])
+            self.assertEqual(self.warned_kinds(worker), [])
+
+    def test_without_it_the_args_arrive_and_each_kind_that_reads_them_is_named_once(self):
+        worker = self.cluster.start_worker(kinds={
+            **self.KINDS, "key": ': "$MUSTER_ARG"; dd bs=1 count=1', "unread": ': "$MUSTER_ARG"',
+            "redirected": 'cat </dev/null; : "$MUSTER_ARG"', "closed": 'exec <&-; : "$MUSTER_ARG"'})
+        larger_than_a_pipe = "\x01" * 20000  # as JSON
+        for args in larger_than_a_pipe, "quiz":
+            self.assertEqual(self.result("both", args), f"{args}:{json.dumps(args)}")
+            for kind in "input", "key", "unread", "redirected", "closed":
+                self.json("submit", kind, json.dumps(args), "--wait")
+        self.assertEqual(self.warned_kinds(worker), ["both", "key"])
 
 
 class Output(CommandCase):

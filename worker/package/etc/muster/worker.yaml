@@ -29,6 +29,8 @@
 #exec:
 #  word.count: wc -w
 #  email.send: exec /opt/mail/send
+# Give commands that mention MUSTER_ARG an empty standard input. Recommended for jobs on files.
+#no-stdin: false
 # Persistent commands, which keep running and handle one job at a time, as lines of JSON.
 #serve:
 #  report.draw: exec /opt/reports/server.py
