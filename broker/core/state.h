@@ -129,13 +129,13 @@ struct core {
     /* peers */
     struct strmap sessions_by_id;
     struct idmap sessions_by_route;
-    struct list sessions;   /* alive, suspect or draining, by `heard` */
-    struct list lapsed;     /* by when they lapsed, or were loaded at the start */
-    struct list hungry;     /* may be given jobs */
-    struct list granting;   /* got some in this dispatch */
-    uint64_t offered;       /* free credit of the hungry sessions */
-    uint64_t free_credit;   /* the same at the end of the last turn */
-    uint64_t faults_due_ms; /* serving clock: when a session may be tried again; 0: none */
+    struct list sessions;  /* alive, suspect or draining, by `heard` */
+    struct list lapsed;    /* by when they lapsed, or were loaded at the start */
+    struct list hungry;    /* may be given jobs */
+    struct list granting;  /* got some in this dispatch */
+    uint64_t offered;      /* free credit of the hungry sessions */
+    uint64_t free_credit;  /* the same at the end of the last turn */
+    uint64_t start_due_ms; /* serving clock: when a session may be tried again; 0: none */
     uint32_t out;
     uint64_t granted_window; /* jobs granted in this and the previous tenth of a second */
     uint64_t granted_before, granted_since_ms;

@@ -91,7 +91,8 @@ static void count_breaker_cases(const struct breaker *was, const struct breaker 
 {
     bool closed = now && was->state == BREAKER_ON_TRIAL && now->state == BREAKER_CLOSED;
     COUNT_CASE(on_trial, now && now->state == BREAKER_ON_TRIAL && was->state == BREAKER_CLOSED);
-    COUNT_CASE(trial_job, now && now->trial && now->trial != was->trial);
+    COUNT_CASE(trial_job,
+               now && was->state != BREAKER_CLOSED && now->runs.paused_ms != was->runs.paused_ms);
     COUNT_CASE(forgiven, !now && was->state == BREAKER_ON_TRIAL);
     COUNT_CASE(set_aside, now && now->state == BREAKER_SET_ASIDE && was->state != now->state);
     COUNT_CASE(returned, !now && was->state == BREAKER_SET_ASIDE);

@@ -9,9 +9,9 @@
 /* Most trials end within seconds, and are of no interest. */
 #define ON_TRIAL_LISTED_MS 10000u
 
-/* The most kinds that are recorded for a session that handles all kinds. A pick can pass over the
- * bands of all the kinds that it cannot start, with their priorities. Kinds that it fails need no
- * such margin, since another worker takes them. */
+/* The most kinds that are recorded for a session that handles all kinds. A pick passes over only
+ * 256 bands, which is enough for 25 kinds with all their priorities. An application has many more
+ * kinds that a broken host fails, but those seldom use more than one priority. */
 static const uint32_t any_kind_max[BREAKER_TYPES] = {[BREAKER_RUNS] = 250, [BREAKER_STARTS] = 25};
 
 struct breaker *breaker_find(const struct session *s, enum breaker_type type, struct slice kind)
@@ -69,8 +69,8 @@ static void publish(struct core *core, enum topic topic, const struct session *s
 }
 
 /* `change` is 1 or -1. */
-static void count_in_lanes(struct core *core, const struct session *s, const struct breaker *b,
-                           int change)
+static void count_open_in_lanes(struct core *core, const struct session *s, const struct breaker *b,
+                                int change)
 {
     for (uint32_t i = 0; s->serving && i < s->queue_count; i++) {
         struct lane *lane = lane_find(core, s->queues[i].queue->name, b->kind);
@@ -91,7 +91,7 @@ void breaker_open(struct core *core, const struct session *s, struct breaker *b,
                   enum breaker_state state)
 {
     if (b->state == BREAKER_CLOSED)
-        count_in_lanes(core, s, b, 1);
+        count_open_in_lanes(core, s, b, 1);
     b->state = state;
     if (is_announced(b))
         publish(core, TOPIC_WORKER_FAILING, s, b);
@@ -108,7 +108,7 @@ static void breaker_free(struct breaker *b)
 void breaker_close(struct core *core, const struct session *s, struct breaker *b)
 {
     if (b->state != BREAKER_CLOSED)
-        count_in_lanes(core, s, b, -1);
+        count_open_in_lanes(core, s, b, -1);
     b->state = BREAKER_CLOSED;
     core->dispatch_wanted = true;
 }
@@ -150,7 +150,7 @@ static struct breaker *breaker_new(struct core *core, struct session *s, enum br
                                    struct slice kind)
 {
     if (s->breakers[type].count >= (s->all_kinds ? any_kind_max[type] : KINDS_PER_WORKER))
-        forget(core, s, oldest_of(&s->breakers[type]));
+        breaker_remove(core, s, oldest_of(&s->breakers[type]));
     struct breaker *b = malloc(sizeof *b);
     if (!b)
         return NULL;

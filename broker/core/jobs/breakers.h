@@ -27,20 +27,20 @@ enum breaker_state {
 
 /* What set_aside.c knows about a session's failed runs. Times are by the serving clock. */
 struct failed_runs {
-    uint32_t streak;     /* different jobs that have failed in a row */
-    uint32_t strikes;    /* fair trials that have failed */
-    double chance;       /* that a sound worker has such a streak */
-    uint64_t longest_ms; /* of the failed runs */
-    uint64_t first_ms;   /* when the first of them was granted */
-    uint64_t opened_ms;  /* when the session went on trial, or was vouched for */
-    uint64_t others_ms;  /* when another worker was last seen to take the kind */
-    uint64_t paused_ms;  /* when the current pause began */
-    uint32_t lane;       /* the number of the lane of the last trial */
-    uint64_t completed;  /* that lane's count when the pause began */
-    uint64_t quota;      /* this many more completions end the pause early */
-    bool pause_ended;    /* because another worker has gone on trial */
-    bool fair;           /* other workers completed newer jobs before the last trial */
-    bool vouched;        /* a person has ended the trial before there was any evidence */
+    uint32_t streak;             /* different jobs that have failed in a row */
+    uint32_t strikes;            /* fair trials that have failed */
+    double chance;               /* that a sound worker has such a streak */
+    uint64_t longest_ms;         /* of the failed runs */
+    uint64_t first_ms;           /* when the first of them was granted */
+    uint64_t opened_ms;          /* when the session went on trial, or was vouched for */
+    uint64_t others_ms;          /* when another worker was last seen to take the kind */
+    uint64_t paused_ms;          /* when the current pause began */
+    uint32_t trial_lane;         /* the number of the lane of the last trial */
+    uint64_t completed_at_pause; /* that lane's count when the pause began */
+    uint64_t quota;              /* this many more completions end the pause early */
+    bool pause_ended;            /* because another worker has gone on trial */
+    bool fair;                   /* other workers completed newer jobs before the last trial */
+    bool vouched;                /* a person has ended the trial before there was any evidence */
 };
 
 struct breaker {
@@ -49,7 +49,7 @@ struct breaker {
     struct slice kind, code, message; /* own memory; code and message of the last failure */
     uint64_t jobs[BREAKER_JOBS];      /* the last different jobs that failed; 0: none */
     uint32_t pause_ms;                /* between trials */
-    uint64_t trial;                   /* ID of the last job given to it as a trial */
+    uint64_t trial;                   /* only for BREAKER_STARTS: the last trial job's ID */
     uint64_t failed_ms, retry_ms;     /* serving clock: the last failure, and the next trial */
     uint64_t since_ms;                /* Unix ms: the first failure */
     struct failed_runs runs;          /* only for BREAKER_RUNS */

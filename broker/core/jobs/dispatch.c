@@ -4,7 +4,7 @@
 #include "broker/model/bug.h"
 
 /* How many bands one pick may pass over because the session does not handle their kinds. */
-#define ASIDE_MAX 256
+#define PASSED_MAX 256
 /* Beyond this many bytes of unsent jobs, no more args are read. */
 #define UNSENT_BYTES_MAX (16u << 20)
 
@@ -121,23 +121,23 @@ static struct band *pick_by_kind(struct core *core, const struct queue *q, struc
 /* Returns the most urgent band in the queue for this session. It may not be ready yet. */
 static struct band *pick_band(struct core *core, struct queue *q, struct session *s, bool prefetch)
 {
-    struct band *aside[ASIDE_MAX], *found = NULL;
+    struct band *passed[PASSED_MAX], *found = NULL;
     uint32_t count = 0;
     if (!heap_top(&q->open) || !queue_may_start_at_session(s, q))
         return NULL;
-    while (!found && heap_top(&q->open) && count < ASIDE_MAX) {
+    while (!found && heap_top(&q->open) && count < PASSED_MAX) {
         struct band *band = CONTAINER_OF(heap_top(&q->open), struct band, node);
         if (may_start(core, s, band, prefetch)) {
             found = band;
         } else {
             heap_remove(&q->open, &band->node);
-            aside[count++] = band;
+            passed[count++] = band;
         }
     }
-    if (!found && count == ASIDE_MAX)
+    if (!found && count == PASSED_MAX)
         found = pick_by_kind(core, q, s, prefetch);
     while (count > 0)
-        band_refresh(core, aside[--count]);
+        band_refresh(core, passed[--count]);
     return found;
 }
 

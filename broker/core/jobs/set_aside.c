@@ -2,7 +2,8 @@
  *
  * A streak of failures that is unlikely for the kind puts the session *on trial*, so that other
  * workers take the next jobs. If they fail too, everybody is forgiven. If they complete their jobs
- * while its trial jobs go on failing, the session is *set aside*, and only then are people told. */
+ * while its trial jobs go on failing, the session is *set aside*, and only then are people warned.
+ */
 #include "broker/core/jobs/inner.h"
 #include "proto/base/compare.h"
 
@@ -13,11 +14,11 @@
 #define CHANCE_SET_ASIDE   1e-9
 #define STRIKES_SET_ASIDE  2
 
-#define USUAL_RUNS     256 /* about this many runs make up a lane's usual failure rate */
-#define QUOTA_ON_TRIAL 64  /* the most completions elsewhere between two trials */
-#define PAUSE_LAST_CHANCE_MS                                                                       \
-    600000u                    /* the longest pause before a trial that could park its job         \
-                                */
+/* The longest pause before a trial job that a failure would park. */
+#define PAUSE_LAST_ATTEMPT_MS 600000u
+
+#define USUAL_RUNS      256    /* about this many runs make up a lane's usual failure rate */
+#define QUOTA_ON_TRIAL  64     /* the most completions elsewhere between two trials */
 #define OTHERS_GRACE_MS 30000u /* for other workers to take a job of the kind */
 #define EXPIRY_MS       3600000u
 
@@ -71,16 +72,16 @@ static bool has_evidence(const struct breaker *b, const struct lane *lane)
 
 static uint64_t completed_in_pause(const struct breaker *b, const struct lane *lane)
 {
-    bool same = lane->number == b->runs.lane && lane->completed >= b->runs.completed;
-    return same ? lane->completed - b->runs.completed : 0;
+    bool same = lane->number == b->runs.trial_lane && lane->completed >= b->runs.completed_at_pause;
+    return same ? lane->completed - b->runs.completed_at_pause : 0;
 }
 
 static void begin_pause(const struct core *core, struct breaker *b, const struct lane *lane)
 {
     b->runs.paused_ms = core_serving_ms(core);
     b->runs.pause_ended = false;
-    b->runs.lane = lane->number;
-    b->runs.completed = lane->completed;
+    b->runs.trial_lane = lane->number;
+    b->runs.completed_at_pause = lane->completed;
     b->retry_ms = b->runs.paused_ms + min_u64(b->pause_ms, BREAKER_PAUSE_MOST_MS);
 }
 
@@ -101,22 +102,47 @@ static void put_on_trial(struct core *core, struct session *s, struct breaker *b
 {
     end_pauses_of_others(core, lane);
     b->runs.opened_ms = b->runs.others_ms = core_serving_ms(core);
-    b->runs.vouched = false;
+    b->runs.vouched = b->runs.fair = false;
+    b->runs.strikes = 0;
     b->runs.quota = 1;
     b->pause_ms = BREAKER_PAUSE_FIRST_MS;
     begin_pause(core, b, lane);
     breaker_open(core, s, b, BREAKER_ON_TRIAL);
 }
 
-static bool is_trial_due(const struct core *core, const struct breaker *b, const struct lane *lane,
+static bool is_able_server(const struct session *s, const struct lane *lane)
+{
+    return s->serving && session_handles(s, lane) && !breakers_any_open(s, lane->kind);
+}
+
+static bool able_server_is_free(const struct core *core, const struct lane *lane)
+{
+    LIST_FOREACH (it, &core->hungry) {
+        const struct session *s = CONTAINER_OF(it, const struct session, hungry);
+        if (is_able_server(s, lane) && session_has_free_slot(s, lane->queue))
+            return true;
+    }
+    return false;
+}
+
+static bool is_pause_over(const struct core *core, const struct breaker *b, const struct lane *lane,
+                          uint64_t ends_ms)
+{
+    return b->runs.pause_ended || completed_in_pause(b, lane) >= b->runs.quota ||
+           core_serving_ms(core) >= ends_ms;
+}
+
+/* A job that a failure would park is risked rarely, and only if it would have to wait otherwise. */
+static bool may_be_trial(const struct core *core, const struct breaker *b, const struct lane *lane,
                          const struct job *job)
 {
-    bool last_attempt = job && job->head.failures + 1 >= job->spec->max_attempts;
-    if (job && (breaker_has_failed_job(b, job->head.id) || (last_attempt && job->head.failures)))
+    if (job && breaker_has_failed_job(b, job->head.id))
         return false;
-    uint64_t due_ms = last_attempt ? b->runs.paused_ms + b->pause_ms : b->retry_ms;
-    return b->runs.pause_ended || completed_in_pause(b, lane) >= b->runs.quota ||
-           core_serving_ms(core) >= due_ms;
+    if (!job || job->head.failures + 1 < job->spec->max_attempts)
+        return is_pause_over(core, b, lane, b->retry_ms);
+    return job->head.failures == 0 &&
+           is_pause_over(core, b, lane, b->runs.paused_ms + b->pause_ms) &&
+           !able_server_is_free(core, lane);
 }
 
 bool set_aside_allow_job(const struct core *core, const struct session *s, const struct band *band,
@@ -130,14 +156,14 @@ bool set_aside_allow_job(const struct core *core, const struct session *s, const
         return !prefetch || b->runs.chance > CHANCE_NO_PREFETCH || lane_able_servers(lane) <= 1;
     if (lane_able_servers(lane) == 0)
         return true;
-    return !prefetch && is_trial_due(core, b, lane, band_head(band));
+    return !prefetch && may_be_trial(core, b, lane, band_head(band));
 }
 
 static void lengthen_pause(struct breaker *b)
 {
     uint64_t quota_max = b->state == BREAKER_ON_TRIAL ? QUOTA_ON_TRIAL : UINT32_MAX;
     b->runs.quota = min_u64(b->runs.quota * 4, quota_max);
-    b->pause_ms = (uint32_t)min_u64(b->pause_ms * 2ull, PAUSE_LAST_CHANCE_MS);
+    b->pause_ms = (uint32_t)min_u64(b->pause_ms * 2ull, PAUSE_LAST_ATTEMPT_MS);
 }
 
 void set_aside_begin_trial(struct core *core, struct session *s, const struct job *job)
@@ -146,9 +172,8 @@ void set_aside_begin_trial(struct core *core, struct session *s, const struct jo
     struct breaker *b = breaker_find(s, BREAKER_RUNS, lane->kind);
     if (!b || b->state == BREAKER_CLOSED || lane_able_servers(lane) == 0)
         return;
-    b->trial = job->head.id;
-    b->runs.fair =
-        has_evidence(b, lane) && (lane->number != b->runs.lane || completed_in_pause(b, lane) > 0);
+    b->runs.fair = has_evidence(b, lane) &&
+                   (lane->number != b->runs.trial_lane || completed_in_pause(b, lane) > 0);
     if (b->runs.pause_ended)
         b->runs.quota = 1;
     else
@@ -180,13 +205,14 @@ static void on_longer_streak(struct core *core, struct session *s, struct breake
         forgive_all(core, lane);
 }
 
-/* An idle cluster gives each job to its first hungry session, and would do so with the retry. */
-static void move_behind_others(struct core *core, struct session *s)
+/* A quiet cluster gives each job to its first hungry session. So a failure moves a session to the
+ * back, or it would also get the retry, and a trial that is due moves it to the front. */
+static void move_among_hungry(struct session *s, struct list *before)
 {
-    if (list_empty(&s->hungry))
+    if (list_empty(&s->hungry) || before == &s->hungry)
         return;
     list_remove(&s->hungry);
-    list_push_back(&core->hungry, &s->hungry);
+    list_insert_before(before, &s->hungry);
 }
 
 void set_aside_on_failure(struct core *core, const struct job *job, const struct run_end *end)
@@ -195,7 +221,7 @@ void set_aside_on_failure(struct core *core, const struct job *job, const struct
     struct lane *lane = lane_at(core, job->head.lane);
     if (!core->options.set_aside_after || !s || breaker_is_open(s, BREAKER_STARTS, lane->kind))
         return;
-    move_behind_others(core, s);
+    move_among_hungry(s, &core->hungry);
     struct breaker *b = breaker_on_failure(core, s, BREAKER_RUNS, lane->kind, end);
     if (!b)
         return;
@@ -207,7 +233,8 @@ void set_aside_on_failure(struct core *core, const struct job *job, const struct
     b->runs.chance = chance_of_streak(lane, b->runs.streak);
     if (b->state == BREAKER_CLOSED)
         on_longer_streak(core, s, b, lane);
-    else if (b->state == BREAKER_ON_TRIAL && b->trial == job->head.id)
+    else if (b->state == BREAKER_ON_TRIAL && job->granted_ms > b->runs.opened_ms &&
+             lane_able_servers(lane) > 0)
         on_failed_trial(core, s, b, job);
 }
 
@@ -254,7 +281,7 @@ static bool others_take_kind(const struct core *core, const struct lane *lane)
 {
     LIST_FOREACH (it, &core->sessions) {
         const struct session *s = CONTAINER_OF(it, const struct session, link);
-        if (!s->serving || !session_handles(s, lane) || breakers_any_open(s, lane->kind))
+        if (!is_able_server(s, lane))
             continue;
         if (session_has_free_slot(s, lane->queue) || runs_kind(core, s, lane->kind, 0, UINT64_MAX))
             return true;
@@ -266,7 +293,7 @@ static bool others_take_kind(const struct core *core, const struct lane *lane)
 static struct lane *lane_of(const struct core *core, const struct session *s,
                             const struct breaker *b)
 {
-    struct lane *lane = lane_at(core, b->runs.lane);
+    struct lane *lane = lane_at(core, b->runs.trial_lane);
     return lane && slice_eq(lane->kind, b->kind) && session_handles(s, lane) ? lane : NULL;
 }
 
@@ -276,6 +303,8 @@ static bool review(struct core *core, struct session *s, struct breaker *b)
     uint64_t now = core_serving_ms(core);
     struct lane *lane = lane_of(core, s, b);
     if (now - b->failed_ms >= EXPIRY_MS || (b->state == BREAKER_ON_TRIAL && !lane)) {
+        if (b->state != BREAKER_CLOSED) /* it has not proved itself */
+            move_among_hungry(s, &core->hungry);
         breaker_remove(core, s, b);
         return true;
     }
@@ -301,8 +330,10 @@ void set_aside_tick(struct core *core)
         struct session *s = CONTAINER_OF(it, struct session, link);
         size_t at = 0;
         for (struct breaker *b; (b = strmap_next(&s->breakers[BREAKER_RUNS], &at));) {
-            if (b->state != BREAKER_CLOSED)
-                core->dispatch_wanted = true; /* its pause may have ended */
+            if (b->state != BREAKER_CLOSED && core_serving_ms(core) >= b->retry_ms) {
+                move_among_hungry(s, core->hungry.next);
+                core->dispatch_wanted = true;
+            }
             if (review(core, s, b))
                 at = 0; /* a removal may move the others */
         }

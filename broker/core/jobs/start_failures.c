@@ -16,8 +16,8 @@ static struct breaker *breaker_for(const struct core *core, const struct session
 static void pause_kind(struct core *core, struct breaker *b, uint32_t ms)
 {
     b->retry_ms = core_serving_ms(core) + ms;
-    if (!core->faults_due_ms || b->retry_ms < core->faults_due_ms)
-        core->faults_due_ms = b->retry_ms;
+    if (!core->start_due_ms || b->retry_ms < core->start_due_ms)
+        core->start_due_ms = b->retry_ms;
 }
 
 static void begin_shunning(struct core *core, struct session *s, struct breaker *b)
@@ -94,7 +94,7 @@ void start_failures_end_trial_pause(struct core *core, struct session *s, const 
 void start_failures_tick(struct core *core)
 {
     uint64_t now = core_serving_ms(core), next = 0;
-    if (!core->faults_due_ms || now < core->faults_due_ms)
+    if (!core->start_due_ms || now < core->start_due_ms)
         return;
     core->dispatch_wanted = true;
     LIST_FOREACH (it, &core->sessions) {
@@ -104,10 +104,10 @@ void start_failures_tick(struct core *core)
             if (b->retry_ms > now && (!next || b->retry_ms < next))
                 next = b->retry_ms;
     }
-    core->faults_due_ms = next;
+    core->start_due_ms = next;
 }
 
 uint64_t start_failures_deadline(const struct core *core)
 {
-    return core->faults_due_ms ? core->faults_due_ms + core->skipped_ms : UINT64_MAX;
+    return core->start_due_ms ? core->start_due_ms + core->skipped_ms : UINT64_MAX;
 }

@@ -323,8 +323,7 @@ const struct cli_command cmd_workers = {
         "its lease expires, it is considered lost and its jobs run elsewhere. SLOTS is how many\n"
         "jobs it can run concurrently, and BUSY is how many it currently holds.\n\n"
         "FAILING ON lists workers that cannot start a kind of job, keep failing it (on_trial), or\n"
-        "fail it while others complete it (set_aside). After three such failures, a worker "
-        "receives\n"
+        "fail it while others complete it (set_aside). After repeated failures, a worker receives\n"
         "only an occasional job of that kind until one succeeds.\n\n"
         "A narrow terminal shows fewer columns. Use --json to see everything.",
 };

@@ -17,10 +17,8 @@
 #include "proto/json/json.h"
 
 #define ANSWER_BYTES (32u << 20) /* half of what a broker's answer may have */
-#define ERROR_ROOM                                                                                 \
-    30             /* the part of an error that the worker's name must not push off the screen     \
-                    */
-#define FEW_JOBS 8 /* not worth measuring before an order */
+#define ERROR_ROOM   30          /* the least room that WORKER must leave for ERROR */
+#define FEW_JOBS     8           /* not worth measuring before an order */
 
 static const struct table_column job_columns[] = {
     {"ID", "id", TABLE_TEXT},

@@ -20,7 +20,6 @@
 #define FIRST_ROUTE  2
 #define SLOTS_MOST   4
 #define JOBS_MOST    1000
-#define FAILURE_MS   5
 #define PREFETCH_MS  20 /* a worker asks for the jobs of this much time in advance */
 #define DAY_MS       86400000u
 
@@ -57,6 +56,7 @@ struct fleet_plan fleet_plan_default(void)
                                .attempts = 1,
                                .set_aside_after = CORE_OPTIONS_DEFAULT.set_aside_after,
                                .run_ms = 1000,
+                               .failure_ms = 5,
                                .broken_ms = {0, UINT64_MAX}};
 }
 
@@ -87,7 +87,7 @@ static void decide_run(const struct fleet_worker *w, struct fleet_job *job)
     job->fails = rng_u64(&dice) % 100 < p->failure_percent ||
                  (w->is_broken && is_within(p->broken_ms, elapsed_ms())) ||
                  is_within(p->outage_ms, elapsed_ms()) || is_within(p->bad_inputs, job->input);
-    uint64_t usual_ms = job->fails ? FAILURE_MS : p->run_ms;
+    uint64_t usual_ms = job->fails ? p->failure_ms : p->run_ms;
     job->took_ms = (uint32_t)(usual_ms * (800 + rng_u64(&dice) % 401) / 1000);
     job->end_ms = fleet.h.now_ms + job->took_ms;
 }
@@ -227,7 +227,8 @@ static void submit_jobs(uint32_t count)
 static uint64_t next_submit_ms(void)
 {
     bool left = fleet.submitted < fleet.plan->jobs;
-    return left ? fleet.began_ms + (uint64_t)fleet.submitted * fleet.plan->every_ms : UINT64_MAX;
+    uint64_t singly = fleet.submitted - min_u64(fleet.submitted, fleet.plan->burst);
+    return left ? fleet.began_ms + singly * fleet.plan->every_ms : UINT64_MAX;
 }
 
 /* ---- time ---- */

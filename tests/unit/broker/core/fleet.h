@@ -16,10 +16,12 @@ struct fleet_span {
 struct fleet_plan {
     uint32_t workers, slots, jobs, attempts;
     uint32_t set_aside_after;
-    uint32_t run_ms;   /* of a job that completes, give or take a fifth; failures are quick */
-    uint32_t every_ms; /* between two submits of one job; 0: all jobs are submitted at once */
-    uint32_t groups;   /* the jobs are ordered within this many groups; 0: they have none */
-    uint32_t broken;   /* this many workers, which connect first, fail every job */
+    uint32_t failure_ms; /* of a run that fails */
+    uint32_t run_ms;     /* of a job that completes, give or take a fifth */
+    uint32_t every_ms;   /* between two submits of one job; 0: all jobs are submitted at once */
+    uint32_t burst;      /* with `every_ms`: this many more jobs are submitted at the start */
+    uint32_t groups;     /* the jobs are ordered within this many groups; 0: they have none */
+    uint32_t broken;     /* this many workers, which connect first, fail every job */
     struct fleet_span broken_ms;
     struct fleet_span outage_ms;  /* every job fails on every worker */
     struct fleet_span bad_inputs; /* these jobs fail on every worker */

@@ -78,6 +78,23 @@ static void a_worker_that_parks_its_jobs_is_set_aside_too(void **unused)
     assert_broken_set_aside(&plan, 380);
 }
 
+/* As with a connection that times out. Several trial jobs then run at once. */
+static void a_worker_that_fails_slowly_is_set_aside_too(void **unused)
+{
+    struct fleet_plan plan = plan_with_one_broken();
+    (void)unused;
+    plan.jobs = 1000;
+    plan.run_ms = 100;
+    plan.failure_ms = 300;
+    assert_broken_set_aside(&plan, 980);
+    plan.workers = 3;
+    plan.slots = 4;
+    plan.attempts = 3;
+    plan.run_ms = 20000;
+    plan.failure_ms = 130000;
+    assert_broken_set_aside(&plan, plan.jobs);
+}
+
 static void any_share_of_the_workers_may_be_broken(void **unused)
 {
     struct fleet_plan plan = plan_with_one_broken();
@@ -133,6 +150,24 @@ static void a_mended_worker_returns_by_itself(void **unused)
         assert_int_equal(outcome.recovered, 1);
         assert_in_range(outcome.recovered_ms - plan.broken_ms.until, 0, pause_ms + 2 * plan.run_ms);
     }
+}
+
+/* The other workers have free slots, and so a job with one attempt need not be risked. */
+static void a_quiet_cluster_tries_the_worker_only_with_jobs_that_can_be_retried(void **unused)
+{
+    struct fleet_plan plan = plan_with_one_broken();
+    (void)unused;
+    plan.burst = 300;
+    plan.every_ms = 20000;
+    plan.broken_ms.until = 5 * MINUTE_MS;
+    plan.attempts = 3;
+    struct fleet_outcome outcome = fleet_run(&plan, 1);
+    assert_in_range(outcome.recovered_ms, plan.broken_ms.until, 7 * MINUTE_MS);
+    plan.broken_ms.until = UINT64_MAX;
+    plan.attempts = 1;
+    uint32_t parked = plan.jobs - fleet_run(&plan, 1).completed;
+    plan.jobs = plan.burst;
+    assert_int_equal(parked, plan.jobs - fleet_run(&plan, 1).completed);
 }
 
 static void a_worker_that_is_resumed_unmended_is_set_aside_again(void **unused)
@@ -217,11 +252,13 @@ int main(void)
         cmocka_unit_test(a_broken_worker_parks_few_jobs),
         cmocka_unit_test(with_three_attempts_all_jobs_complete),
         cmocka_unit_test(a_worker_that_parks_its_jobs_is_set_aside_too),
+        cmocka_unit_test(a_worker_that_fails_slowly_is_set_aside_too),
         cmocka_unit_test(any_share_of_the_workers_may_be_broken),
         cmocka_unit_test(an_idle_cluster_gives_the_retry_to_another_worker),
         cmocka_unit_test(zero_turns_the_rule_off),
         cmocka_unit_test(a_higher_setting_allows_a_longer_streak),
         cmocka_unit_test(a_mended_worker_returns_by_itself),
+        cmocka_unit_test(a_quiet_cluster_tries_the_worker_only_with_jobs_that_can_be_retried),
         cmocka_unit_test(a_worker_that_is_resumed_unmended_is_set_aside_again),
         cmocka_unit_test(the_only_worker_is_never_slowed),
         cmocka_unit_test(a_shared_outage_sets_nobody_aside),
