@@ -175,9 +175,9 @@ static void describe_set_aside(const struct breaker *b, const char *who, struct 
 {
     ret->code = "worker_fails_jobs";
     (void)snprintf(ret->text, sizeof ret->text,
-                   "%s is set aside: it failed %" PRIu32 " %.*s jobs in a row while other workers "
-                   "completed theirs; see muster workers for the error",
-                   who, b->runs.streak, SLICE_FMT(b->kind));
+                   "%s is set aside: it failed %" PRIu32 " %.*s jobs in a row (%.*s) while other "
+                   "workers completed theirs; check its host",
+                   who, b->runs.streak, SLICE_FMT(b->kind), SLICE_FMT(b->code));
 }
 
 static void append_link_delay(uint64_t delay_ms, struct worker_warning *warning)

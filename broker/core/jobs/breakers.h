@@ -38,9 +38,10 @@ struct failed_runs {
     uint32_t trial_lane;         /* the number of the lane of the last trial */
     uint64_t completed_at_pause; /* that lane's count when the pause began */
     uint64_t quota;              /* this many more completions end the pause early */
-    bool pause_ended;            /* because another worker has gone on trial */
-    bool fair;                   /* other workers completed newer jobs before the last trial */
-    bool vouched;                /* a person has ended the trial before there was any evidence */
+    bool parks;       /* the last failure asked for no retry, so the next may do so too */
+    bool pause_ended; /* because another worker has gone on trial */
+    bool fair;        /* other workers completed newer jobs before the last trial */
+    bool vouched;     /* a person has ended the trial before there was any evidence */
 };
 
 struct breaker {

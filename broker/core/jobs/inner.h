@@ -252,7 +252,8 @@ void breakers_count_in_lane(const struct session *s, struct lane *lane, int chan
 
 /* ---- set_aside.c: kinds that a session fails while others complete them ---- */
 /* Call these two before the job changes. */
-void set_aside_on_failure(struct core *core, const struct job *job, const struct run_end *end);
+void set_aside_on_failure(struct core *core, const struct job *job, const struct run_end *end,
+                          bool park);
 void set_aside_on_completion(struct core *core, const struct job *job);
 /* Whether a session with failed runs may get the first job of the band. */
 bool set_aside_allow_job(const struct core *core, const struct session *s, const struct band *band,

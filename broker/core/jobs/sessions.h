@@ -53,15 +53,16 @@ struct session {
     bool welcome_owed; /* WELCOME waits until everything the session said has been judged */
     uint64_t welcome_request;
     bool strict, all_kinds;
-    bool awaits_acks;   /* as in HELLO */
-    bool shows_logs;    /* it accepts LOG */
-    bool watches_stall; /* it enforces `stall`; older workers do not */
-    bool full;          /* its socket accepts no more; wait until it sends something */
-    bool uploading;     /* a long message is arriving, behind which its results would wait */
-    bool missed;        /* see core_worker_missed() */
-    bool serving;       /* included in the servers of its lanes */
-    bool awaited;       /* it was stored before the broker started, and has been silent since */
-    bool drained;       /* a person does not want it to get jobs; drain.c */
+    bool awaits_acks;     /* as in HELLO */
+    bool shows_logs;      /* it accepts LOG */
+    bool watches_stall;   /* it enforces `stall`; older workers do not */
+    bool full;            /* its socket accepts no more; wait until it sends something */
+    bool uploading;       /* a long message is arriving, behind which its results would wait */
+    bool missed;          /* see core_worker_missed() */
+    bool serving;         /* included in the servers of its lanes */
+    bool awaited;         /* it was stored before the broker started, and has been silent since */
+    bool drained;         /* a person does not want it to get jobs; drain.c */
+    bool last_run_failed; /* unexpectedly, so it prefetches no kind; set_aside.c */
     uint32_t pid, slots, credit, out;
     uint32_t offered;      /* its part of core->offered */
     struct list granting;  /* core->granting: it got jobs in this dispatch */

@@ -138,7 +138,7 @@ static bool may_be_trial(const struct core *core, const struct breaker *b, const
 {
     if (job && breaker_has_failed_job(b, job->head.id))
         return false;
-    if (!job || job->head.failures + 1 < job->spec->max_attempts)
+    if (!job || (job->head.failures + 1 < job->spec->max_attempts && !b->runs.parks))
         return is_pause_over(core, b, lane, b->retry_ms);
     return job->head.failures == 0 &&
            is_pause_over(core, b, lane, b->runs.paused_ms + b->pause_ms) &&
@@ -150,10 +150,10 @@ bool set_aside_allow_job(const struct core *core, const struct session *s, const
 {
     const struct lane *lane = band->lane;
     const struct breaker *b = breaker_find(s, BREAKER_RUNS, lane->kind);
-    if (!b)
-        return true;
-    if (b->state == BREAKER_CLOSED)
-        return !prefetch || b->runs.chance > CHANCE_NO_PREFETCH || lane_able_servers(lane) <= 1;
+    if (!b || b->state == BREAKER_CLOSED) {
+        bool doubted = s->last_run_failed || (b && b->runs.chance <= CHANCE_NO_PREFETCH);
+        return !prefetch || !doubted || lane_able_servers(lane) <= 1;
+    }
     if (lane_able_servers(lane) == 0)
         return true;
     return !prefetch && may_be_trial(core, b, lane, band_head(band));
@@ -215,7 +215,8 @@ static void move_among_hungry(struct session *s, struct list *before)
     list_insert_before(before, &s->hungry);
 }
 
-void set_aside_on_failure(struct core *core, const struct job *job, const struct run_end *end)
+void set_aside_on_failure(struct core *core, const struct job *job, const struct run_end *end,
+                          bool park)
 {
     struct session *s = job->session;
     struct lane *lane = lane_at(core, job->head.lane);
@@ -231,6 +232,8 @@ void set_aside_on_failure(struct core *core, const struct job *job, const struct
         b->runs.streak++;
     b->runs.longest_ms = max_u64(b->runs.longest_ms, b->failed_ms - job->granted_ms);
     b->runs.chance = chance_of_streak(lane, b->runs.streak);
+    b->runs.parks = park;
+    s->last_run_failed = b->runs.chance <= CHANCE_NO_PREFETCH;
     if (b->state == BREAKER_CLOSED)
         on_longer_streak(core, s, b, lane);
     else if (b->state == BREAKER_ON_TRIAL && job->granted_ms > b->runs.opened_ms &&
@@ -242,6 +245,7 @@ void set_aside_on_completion(struct core *core, const struct job *job)
 {
     struct lane *lane = lane_at(core, job->head.lane);
     struct breaker *b = breaker_find(job->session, BREAKER_RUNS, lane->kind);
+    job->session->last_run_failed = false;
     lane->completed++;
     lane->proven_ms = max_u64(lane->proven_ms, job->granted_ms);
     add_usual_runs(lane, 0, 1);

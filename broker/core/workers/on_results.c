@@ -81,7 +81,7 @@ static void has_run(struct core *core, struct job *job, const struct run_end *en
 static void fail_run(struct core *core, struct job *job, const struct run_end *end,
                      enum attempt_outcome outcome, bool park)
 {
-    set_aside_on_failure(core, job, end);
+    set_aside_on_failure(core, job, end, park);
     change_fail(core, job, end, outcome, park);
 }
 

@@ -12,7 +12,7 @@
 #define JOBS_SHOWN 20
 /* A short run ends before the broker sets a worker aside. A worker is then named for its share. */
 #define SHARE_PERCENT 90
-#define SHARE_JOBS    3
+#define SHARE_JOBS    5
 
 static void print_job(const struct cli *cli, struct slice job)
 {

@@ -54,6 +54,7 @@ struct fleet_plan fleet_plan_default(void)
                                .slots = 2,
                                .jobs = 401,
                                .attempts = 1,
+                               .kinds = 1,
                                .set_aside_after = CORE_OPTIONS_DEFAULT.set_aside_after,
                                .run_ms = 1000,
                                .failure_ms = 5,
@@ -165,7 +166,7 @@ static void connect_worker(uint32_t number)
 {
     struct fleet_worker *w = &fleet.workers[number];
     const uint8_t session[SESSION_ID_BYTES] = {(uint8_t)(number + 1)};
-    const struct slice queue = slice_str("q"), kind = slice_str("a");
+    const struct slice queue = slice_str("q"), kind = slice_str("*");
     w->route = FIRST_ROUTE + number;
     w->is_broken = number < fleet.plan->broken;
     step(event_hello(w->route, &(struct hello_text){.session = session,
@@ -209,10 +210,12 @@ static void submit_jobs(uint32_t count)
                        p->groups ? fleet.submitted % p->groups : 0);
         jobs[i] = (struct job_text){.args = inputs[i], .group = p->groups ? groups[i] : NULL};
     }
+    char kind[16];
+    (void)snprintf(kind, sizeof kind, "k%u", fleet.submitted % p->kinds);
     struct submit_text submit = {.number = fleet.submits + 1,
                                  .confirmed = fleet.submits,
                                  .queue = "q",
-                                 .kind = "a",
+                                 .kind = kind,
                                  .priority = PRIORITY_DEFAULT,
                                  .in_order = p->groups > 0,
                                  .spec = job_spec_default,
@@ -283,8 +286,10 @@ struct fleet_outcome fleet_run(const struct fleet_plan *plan, uint64_t seed)
     start_fleet(plan, seed);
     while (fleet.outcome.completed + fleet.parked < plan->jobs) {
         assert_in_range(elapsed_ms(), 0, 3 * DAY_MS);
-        if (fleet.h.now_ms >= next_submit_ms())
-            submit_jobs(plan->every_ms ? 1 : plan->jobs);
+        while (fleet.h.now_ms >= next_submit_ms()) {
+            submit_jobs(plan->every_ms || plan->kinds > 1 ? 1 : plan->jobs);
+            harness_settle(&fleet.h);
+        }
         if (plan->resume_ms && elapsed_ms() == plan->resume_ms)
             harness_step(&fleet.h, &(struct event){.type = EV_DRAIN, .route = CLIENT_ROUTE});
         harness_settle(&fleet.h);

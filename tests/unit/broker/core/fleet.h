@@ -15,6 +15,7 @@ struct fleet_span {
 
 struct fleet_plan {
     uint32_t workers, slots, jobs, attempts;
+    uint32_t kinds; /* the jobs take turns among them */
     uint32_t set_aside_after;
     uint32_t failure_ms; /* of a run that fails */
     uint32_t run_ms;     /* of a job that completes, give or take a fifth */

@@ -95,6 +95,18 @@ static void a_worker_that_fails_slowly_is_set_aside_too(void **unused)
     assert_broken_set_aside(&plan, plan.jobs);
 }
 
+/* Its quick failures make the worker ask for many jobs in advance. */
+static void each_further_kind_costs_only_a_few_jobs(void **unused)
+{
+    struct fleet_plan plan = plan_with_one_broken();
+    (void)unused;
+    plan.workers = plan.slots = 4;
+    plan.kinds = 20;
+    plan.failure_ms = 1;
+    plan.run_ms = 200;
+    assert_in_range(plan.jobs - fleet_run(&plan, 1).completed, 0, 7 * plan.kinds);
+}
+
 static void any_share_of_the_workers_may_be_broken(void **unused)
 {
     struct fleet_plan plan = plan_with_one_broken();
@@ -164,10 +176,14 @@ static void a_quiet_cluster_tries_the_worker_only_with_jobs_that_can_be_retried(
     struct fleet_outcome outcome = fleet_run(&plan, 1);
     assert_in_range(outcome.recovered_ms, plan.broken_ms.until, 7 * MINUTE_MS);
     plan.broken_ms.until = UINT64_MAX;
-    plan.attempts = 1;
-    uint32_t parked = plan.jobs - fleet_run(&plan, 1).completed;
-    plan.jobs = plan.burst;
-    assert_int_equal(parked, plan.jobs - fleet_run(&plan, 1).completed);
+    for (plan.attempts = 1; plan.attempts <= 3; plan.attempts += 2) {
+        struct fleet_plan only_burst;
+        plan.parks = plan.attempts > 1;
+        only_burst = plan;
+        only_burst.jobs = plan.burst;
+        assert_int_equal(plan.jobs - fleet_run(&plan, 1).completed,
+                         plan.burst - fleet_run(&only_burst, 1).completed);
+    }
 }
 
 static void a_worker_that_is_resumed_unmended_is_set_aside_again(void **unused)
@@ -253,6 +269,7 @@ int main(void)
         cmocka_unit_test(with_three_attempts_all_jobs_complete),
         cmocka_unit_test(a_worker_that_parks_its_jobs_is_set_aside_too),
         cmocka_unit_test(a_worker_that_fails_slowly_is_set_aside_too),
+        cmocka_unit_test(each_further_kind_costs_only_a_few_jobs),
         cmocka_unit_test(any_share_of_the_workers_may_be_broken),
         cmocka_unit_test(an_idle_cluster_gives_the_retry_to_another_worker),
         cmocka_unit_test(zero_turns_the_rule_off),
