@@ -42,6 +42,7 @@ static const struct {
     {"muster-worker", "ma", "max-memory"},
     {"muster-worker", "max", "max-memory"},
     {"muster-worker", "max-", "max-memory"},
+    {"muster-worker", "n", "name"},
 };
 #define RELEASED_COUNT (sizeof released / sizeof released[0])
 
