@@ -10,6 +10,8 @@
 
 /* A larger line gets no example, which would take three more copies of it. */
 #define LINE_MAX_BYTES (1u << 20)
+/* A line with more pairs gets none either, since each key is checked for a misspelt option. */
+#define LINE_MAX_PAIRS 1000
 
 /* Copies each pair of the line to `job` or to `data`. Returns false if the line already has "args",
  * or has no data. */
@@ -21,7 +23,7 @@ static bool split_job_and_data_pairs(struct slice line, row_hint_fn *classify, v
     struct wire_reader r = {line};
     struct wire_token map, key;
     struct slice value;
-    if (wire_read(&r, &map) || map.kind != WIRE_MAP)
+    if (wire_read(&r, &map) || map.kind != WIRE_MAP || map.count > LINE_MAX_PAIRS)
         return false;
     for (uint32_t i = 0; i < map.count; i++) {
         if (wire_read(&r, &key) || key.kind != WIRE_STR || wire_skip(&r, &value) ||

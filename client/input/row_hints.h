@@ -15,7 +15,8 @@ enum row_hint_pair { PAIR_OF_JOB, PAIR_WRONG, PAIR_DATA };
 typedef enum row_hint_pair row_hint_fn(void *user, struct slice key, struct slice value);
 
 /* Writes the corrected line as JSON, truncated if it is long, and sets *ret_first to the first key
- * that is data. `line` is a msgpack map. Returns false if it already has "args", or has no data. */
+ * that is data. `line` is a msgpack map. Returns false if it already has "args", has no data, or is
+ * very large. */
 bool row_hint_write_example(struct slice line, row_hint_fn *classify, void *user,
                             struct slice *ret_first, char out[ROW_HINT_BYTES]);
 

@@ -139,6 +139,12 @@ class Program:
         status = pathlib.Path(f"/proc/{self.pid}/status").read_text(encoding="utf-8")
         return int(re.search(r"VmHWM:\s+(\d+) kB", status)[1]) << 10
 
+    def processor_time(self):
+        """The seconds that the process has run so far, in user and kernel mode."""
+        stat = pathlib.Path(f"/proc/{self.pid}/stat").read_text(encoding="utf-8")
+        user, kernel = stat.rpartition(")")[2].split()[11:13]
+        return (int(user) + int(kernel)) / os.sysconf("SC_CLK_TCK")
+
     def alive(self):
         return self.process.poll() is None
 

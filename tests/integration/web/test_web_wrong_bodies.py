@@ -1,5 +1,7 @@
-"""Refusing a large body of the wrong shape takes little memory, on every route that reads one."""
+"""Refusing a large body of the wrong shape takes little memory and time, on every route that reads
+one."""
 import pathlib
+import statistics
 
 from lib.main import main
 from lib.programs import NO_QUARANTINE
@@ -7,6 +9,7 @@ from lib.web import WebCase, read_routes
 
 BODY_BYTES = 15_000_000
 MAX_MEMORY = 128 << 20
+MAX_TIMES_MEDIAN = 10  # Most refusals only parse the body, so their median is the measure of time.
 
 
 def array_of(item):
@@ -28,15 +31,18 @@ class WrongBodies(WebCase):
         super().start_web("--timeout=60s", *flags, environment=NO_QUARANTINE, **more)
 
     def assert_refused_cheaply(self, method, path, body):
+        """Returns the processor time that the refusal took."""
         pathlib.Path(f"/proc/{self.web.pid}/clear_refs").write_text("5")  # resets the peak
-        before = self.web.peak_memory()
+        memory, seconds = self.web.peak_memory(), self.web.processor_time()
         answer = self.ask(method, path, body)
         self.assertRegex(answer.body, '"code": ?"(invalid|too_big)"')
         self.assertNotIn("max-body", answer.body)
-        self.assertLess(self.web.peak_memory() - before, MAX_MEMORY)
+        self.assertLess(self.web.peak_memory() - memory, MAX_MEMORY)
+        return self.web.processor_time() - seconds
 
     def test_every_route(self):
         self.await_all_shards()
+        times = {}
         for name, method, path, _, body, params in read_routes():
             if body == "NONE":
                 continue
@@ -45,8 +51,12 @@ class WrongBodies(WebCase):
             bodies = [("%", OBJECTS), ("%", KEYS)]
             bodies += [(form, FLOATS) for form in FORMS.get(name, ['{"ids":%}'])]
             for form, value in bodies:
-                with self.subTest(route=name, body=form.replace("%", value[:10])):
-                    self.assert_refused_cheaply(method, path, form.replace("%", value))
+                case = f"{name} {form.replace('%', value[:10])}"
+                with self.subTest(case):
+                    times[case] = self.assert_refused_cheaply(method, path,
+                                                              form.replace("%", value))
+        limit = MAX_TIMES_MEDIAN * statistics.median(times.values())
+        self.assertEqual({case: time for case, time in times.items() if time > limit}, {})
 
     def test_the_refusal_names_the_mistake(self):
         value = [1] * 50000
