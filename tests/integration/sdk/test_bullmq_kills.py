@@ -41,6 +41,15 @@ class Killed(Kills, BullmqCase):
             return application
         return self.start_worker({"concurrency": 8})
 
+    def await_job_at_gate(self, gate, application):
+        """Any of the jobs that wait will do. A given one may have gone to a killed process, and
+        find every slot taken by the later ones when it returns."""
+        def is_waiting(job, pid):
+            return pid == application.pid and int(job.removeprefix("job-")) >= gate.stat().st_size
+
+        wait_for(lambda: any(is_waiting(*note) for note in self.notes("started")),
+                 "a job waits at the gate", 90)
+
     def test_no_job_is_lost_and_no_process_stays(self):
         gate = self.folder / "gate"  # job n waits while the file has at most n bytes
         gate.touch()
@@ -50,8 +59,7 @@ class Killed(Kills, BullmqCase):
             first = ROUND * number
             os.truncate(gate, first + self.chance.randrange(ROUND))
             self.evaluate(ADD % (ROUND, first))
-            goal = [f"job-{gate.stat().st_size}", application.pid]
-            wait_for(lambda: goal in self.notes("started"), f"{goal} has begun", 90)
+            self.await_job_at_gate(gate, application)
             application = self.kill(number, application)
         os.truncate(gate, ROUND * KILLS)
         wait_for(lambda: self.get("/v1/queues")[-1]["completed"] == ROUND * KILLS,
