@@ -28,7 +28,9 @@ class Spool(OutageCase):
         process.try_submit([1, 2, 3], "submit_many", group_key="g", ordered=True)
         process.program.kill()
         self.assertEqual(len(app.files()), 3)
-        backup = shutil.copytree(app.folder, app.folder.with_name("backup"))
+        # A killed Node.js process may leave its lock behind, a socket that cannot be copied.
+        backup = shutil.copytree(app.folder, app.folder.with_name("backup"),
+                                 ignore=shutil.ignore_patterns(".lock"))
 
         app.subject = reader
         app.gateway.switch("forward")
