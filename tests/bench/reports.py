@@ -17,12 +17,6 @@ CHECKPOINTS = 100  # in a message
 ON_THE_WAY = 5     # messages of a worker that are not answered yet
 
 
-def processor_s(program):
-    """Returns the processor time that all threads of the program have used so far."""
-    fields = pathlib.Path(f"/proc/{program.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def start_workers_with_jobs(cluster, jobs, workers):
     """Starts workers that each run their share of the jobs. Returns [(worker, {id: run})]."""
     part = jobs // workers
@@ -45,7 +39,7 @@ def drain_messages(crowd):
 
 def measure_progress_cpu_share(cluster, crowd, seconds):
     """The broker's share of a core while each job reports its progress once a second."""
-    used = processor_s(cluster.broker)
+    used = cluster.broker.processor_time()
     begun = time.monotonic()
     for second in range(seconds):
         for at, (worker, runs) in enumerate(crowd):
@@ -55,7 +49,7 @@ def measure_progress_cpu_share(cluster, crowd, seconds):
             worker.send("PROGRESS", ids=list(runs), runs=list(runs.values()),
                         done=[second + 1] * len(runs), totals=[seconds] * len(runs))
         drain_messages(crowd)
-    return (processor_s(cluster.broker) - used) / (time.monotonic() - begun)
+    return (cluster.broker.processor_time() - used) / (time.monotonic() - begun)
 
 
 def send_checkpoints(worker, runs, number):
