@@ -19,7 +19,7 @@ enum topic {
     TOPIC_COUNT
 };
 
-enum rate { RATE_SUBMITTED, RATE_COMPLETED, RATE_FAILED, RATE_COUNT };
+enum rate { RATE_SUBMITTED, RATE_COMPLETED, RATE_FAILED, RATE_PARKED, RATE_COUNT };
 
 enum latency {
     LATENCY_WAIT,  /* from ready to handed out */

@@ -235,7 +235,7 @@ struct detail {
     int16_t exit_status; /* -1: none */
     uint64_t delay_ms;
     uint64_t log_bytes;
-    bool has_delay, discard, handled, requeue;
+    bool has_delay, discard, handled, requeue, failed;
     uint8_t hold; /* enum hold_scope; 0: none */
 };
 

@@ -34,6 +34,8 @@ enum job_flag {
     JOB_ASLEEP = 1 << 21,         /* scheduled, and waiting for a step; set by the store */
     /* its process ended when it last ran; only a hint for workers, which older brokers ignore */
     JOB_INTERRUPTED = 1 << 22,
+    /* its `failures` have used no attempts, since the application has retried them itself */
+    JOB_UNCOUNTED = 1 << 23,
 };
 #define JOB_UNWANTED (JOB_AWAITED_FAILED | JOB_NOT_NEEDED)
 /* The store sets these, and the core follows it. */
@@ -53,7 +55,7 @@ struct job_head {
     uint64_t delay_ms;   /* the requested delay for due_ms; 0: none, or JOB_AT */
     uint32_t lane;
     uint32_t run;        /* fencing number, 1 for the first */
-    uint32_t failures;   /* counted against max_attempts */
+    uint32_t failures;   /* counted against max_attempts, unless JOB_UNCOUNTED */
     uint32_t losses;     /* counted against MAX_LOSSES */
     uint32_t forgiven;   /* failures and losses that no longer count, because it made progress */
     uint32_t attempts;   /* attempts recorded, of any outcome */
@@ -74,6 +76,12 @@ static inline bool job_has_failed(const struct job_head *head)
 static inline bool job_is_failing(const struct job_head *head)
 {
     return head->failures > 0 && head->state != JOB_PARKED;
+}
+
+/* How many of its max_attempts its failures have used. */
+static inline uint32_t job_used_attempts(const struct job_head *head)
+{
+    return head->flags & JOB_UNCOUNTED ? 0 : head->failures;
 }
 
 static inline bool job_waits_for_batches(const struct job_head *head)

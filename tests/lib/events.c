@@ -110,6 +110,7 @@ static void add_details(struct columns *c, struct detail *details, const struct 
         details[i] = (struct detail){
             .exit_status = -1, .has_delay = texts[i].has_delay, .delay_ms = texts[i].delay_ms};
         details[i].hold = texts[i].hold;
+        details[i].failed = texts[i].failed;
         details[i].log = slice_str(texts[i].log);
         details[i].log_bytes = texts[i].log_bytes;
         details[i].code = slice_of(NULL, texts[i].code ? strlen(texts[i].code) : 0);

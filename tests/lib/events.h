@@ -32,6 +32,7 @@ struct result_text {
     uint64_t log_bytes;
     bool has_delay;
     uint8_t hold; /* as in DETAIL */
+    bool failed;  /* as in DETAIL */
     uint64_t delay_ms;
 };
 struct event event_results(route_t route, uint64_t hello, uint64_t number,

@@ -75,6 +75,8 @@ void cases_count_batch(const struct batch *b, bool crashes)
             count_submit_cases(op);
         if (op->type != OP_UPDATE)
             continue;
+        world.tally.features[FEATURE_framework_retries] +=
+            op->update.attempt && slice_is(op->update.attempt->code, RETRIED_CODE);
         const struct job_head *asked = &op->update.head, *stored = &op->update.stored;
         COUNT_CASE(closed_before_snooze,
                    is_snooze(op) && stored->id && stored->due_ms < asked->due_ms);

@@ -94,6 +94,16 @@ static void set_unsuccessful_outcome(struct job *job, enum outcome outcome, cons
             (uint8_t)(chance(50) ? MUSTER_HOLD_GROUP : random_index(MUSTER_HOLD_QUEUE + 1));
 }
 
+/* Some errors are retried by the application's framework, as with Rails' retry_on. */
+static void set_failure(struct job *job, const char *code)
+{
+    bool retried = USES(framework_retries) && chance(50);
+    set_unsuccessful_outcome(job, retried ? OUTCOME_SNOOZED : OUTCOME_FAILED,
+                             retried ? RETRIED_CODE : code);
+    job_note(job)->failed = retried;
+    job_note(job)->hold = 0;
+}
+
 static void choose_outcome(const struct host *h, struct job *job)
 {
     static const enum outcome mishaps[] = {OUTCOME_FAILED, OUTCOME_FAILED,  OUTCOME_FAILED,
@@ -104,9 +114,11 @@ static void choose_outcome(const struct host *h, struct job *job)
     if (world.now_ms < h->broken_until_ms)
         set_unsuccessful_outcome(job, OUTCOME_FAILED, "not_executable");
     else if (world.now_ms < h->failing_until_ms)
-        set_unsuccessful_outcome(job, OUTCOME_FAILED, "broken");
+        set_failure(job, "broken");
     else if (!world.calm && USES(holds) && chance(10))
         set_unsuccessful_outcome(job, OUTCOME_SNOOZED, "later");
+    else if (!world.calm && USES(framework_retries) && chance(30))
+        set_failure(job, "mishap");
     else if (!world.calm && USES(retries) && chance(30))
         set_unsuccessful_outcome(job, mishaps[random_index(COUNT_OF(mishaps))], "mishap");
     else

@@ -242,11 +242,11 @@ static int read_fault(struct wire_reader *r, struct serve_answer *a, const struc
     int err;
 
     if (wire_read(r, &map) || map.kind != WIRE_MAP)
-        return complain(c, "\"error\" and \"park\" must be objects with \"code\" and \"message\"");
+        return complain(c, "errors must be objects with \"code\" and \"message\"");
     for (uint32_t i = 0; i < map.count; i++)
         if ((err = read_fault_pair(r, a, c)))
             return err;
-    return *a->code ? 0 : complain(c, "\"error\", \"park\" and \"discard\" need a \"code\"");
+    return *a->code ? 0 : complain(c, "errors need a \"code\"");
 }
 
 static int read_snooze(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
@@ -385,6 +385,8 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         return read_flag(r, &a->requeue);
     if (c->channel && slice_is(key.bytes, "flush"))
         return read_flag(r, &a->flush);
+    if (c->channel && slice_is(key.bytes, "failure"))
+        return wire_skip(r, &a->failure);
     if (slice_is(key.bytes, "progress"))
         return wire_skip(r, &a->progress);
     if (slice_is(key.bytes, "checkpoint"))
@@ -433,7 +435,8 @@ static int read_object(struct slice line, struct buf *scratch, struct serve_answ
     if (a->verdict == SERVE_NOTHING && a->result.len)
         a->verdict = SERVE_OK;
     *ret_count = map.count;
-    return 0;
+    r.left = a->failure;
+    return a->verdict == SERVE_SNOOZE && a->failure.len ? read_fault(&r, a, c) : 0;
 }
 
 static const char no_outcome[] = "missing outcome: expected \"ok\", \"error\", \"snooze\", "

@@ -44,6 +44,7 @@ struct serve_answer {
     enum serve_verdict verdict;
     struct slice result;                                       /* SERVE_OK: one msgpack value */
     char code[SERVE_CODE_BYTES], message[SERVE_MESSAGE_BYTES]; /* ERROR and PARK, as lines */
+    struct slice failure; /* on a channel: why it snoozes; read into `code` and `message` */
     struct slice progress, checkpoint; /* each one msgpack value, or empty */
     struct slice log;                  /* on a channel: text for the job's log */
     bool flush;                        /* on a channel: the job is waiting for this checkpoint */

@@ -40,6 +40,8 @@ void serve_outcome_answer(muster_run_t *run, const struct command *command,
 
     if (a->verdict == SERVE_OK && stop != STOP_TIMEOUT)
         complete(run, command, a);
+    else if (a->verdict == SERVE_SNOOZE && stop <= STOP_DRAIN && a->failure.len)
+        run_fail_and_snooze(run, a->code, a->message, a->delay_ms);
     else if (a->verdict == SERVE_SNOOZE && stop <= STOP_DRAIN)
         muster_run_snooze(run, a->delay_ms);
     else if (a->verdict == SERVE_HOLD && stop <= STOP_DRAIN)

@@ -8,7 +8,7 @@ void core_job_grant(const struct core *core, const struct job *job, struct job_g
     const struct lane *lane = lane_at(core, job->head.lane);
     ret->id = job->head.id;
     ret->run = job->head.run;
-    ret->attempt = job->head.failures + 1;
+    ret->attempt = job_used_attempts(&job->head) + 1;
     ret->max_attempts = job->spec->max_attempts;
     ret->interrupted = job->head.flags & JOB_INTERRUPTED;
     ret->run_timeout_ms = run_limit_ms(core, job);

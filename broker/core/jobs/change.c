@@ -1,6 +1,7 @@
 /* change.c: every change of a job that is written; on_stored_change.c has what follows. */
 #include "broker/core/hooks.h"
 #include "broker/core/jobs/inner.h"
+#include "broker/model/failures.h"
 
 #define MASS_FAILURES    1000 /* in a queue within ten seconds */
 #define JITTER_NEIGHBORS 16   /* this many consecutive jobs then get the same delay */
@@ -103,21 +104,6 @@ void change_not_lost(struct job *job)
     job->head.flags &= ~(uint32_t)JOB_LOSS_COUNTED;
 }
 
-/* Call this before counting a failure or loss. If the job's checkpoint has changed since the last
- * one, its counters start again from 0, because long jobs fail now and then. ADVANCES_MAX limits
- * the total. */
-static void forgive(struct job *job)
-{
-    struct job_head *h = &job->head;
-    uint64_t most = (uint64_t)job->spec->max_attempts * ADVANCES_MAX;
-    uint64_t all = (uint64_t)h->forgiven + h->failures + h->losses + 1;
-    if (h->flags & JOB_ADVANCED && all < most) {
-        h->forgiven += h->failures + h->losses;
-        h->failures = h->losses = 0;
-    }
-    h->flags &= ~(uint32_t)JOB_ADVANCED;
-}
-
 /* It was parked, and goes on. */
 static void revived(struct core *core, const struct job *job)
 {
@@ -193,6 +179,7 @@ static bool give_up(struct core *core, struct job *job, enum attempt_outcome out
     if (job->spec->on_failure.len && !end->handled &&
         !failure_handler_submit(core, job, end->code, end->message, false))
         return false;
+    meter_count(core, lane_at(core, job->head.lane)->queue, RATE_PARKED, 1);
     bool discards = job->spec->discard_failed || end->discard;
     if (discards)
         discard(core, job, outcome, end, cause);
@@ -219,8 +206,8 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
     struct job_head told = job->head; /* events name the attempt that failed */
     if (end->handled)
         job->head.flags &= ~(uint32_t)JOB_ADVANCED;
-    forgive(job);
-    park = park || job->head.failures + 1 >= job->spec->max_attempts;
+    failures_forgive(&job->head, job->spec->max_attempts);
+    park = park || job_used_attempts(&job->head) + 1 >= job->spec->max_attempts;
     struct slice worker = worker_of(core, job, end);
     meter_count(core, lane_at(core, job->head.lane)->queue, RATE_FAILED, 1);
     if (park && give_up(core, job, outcome, end, CAUSE_FAILED)) {
@@ -229,6 +216,8 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
     }
     if (!job_move(core, job, park ? JOB_EV_PARK : JOB_EV_RETRY))
         return;
+    if (!park) /* a parked job has no attempts to keep, so it shows all its failures */
+        failures_drop_uncounted(&job->head);
     job->head.failures++;
     struct attempt *a = attempt_of(core, job, outcome, end);
     new_run(job);
@@ -250,16 +239,26 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
 void change_snooze(struct core *core, struct job *job, const struct run_end *end)
 {
     bool was_parked = job->head.state == JOB_PARKED;
+    struct job_head told = job->head; /* job.failed names the attempt that failed */
     if (!job_move(core, job, JOB_EV_SNOOZE))
         return;
+    if (end->failed) {
+        failures_add_uncounted(&job->head, job->spec->max_attempts);
+        meter_count(core, lane_at(core, job->head.lane)->queue, RATE_FAILED, 1);
+    }
+    enum attempt_outcome outcome = end->failed ? ATTEMPT_FAILED : ATTEMPT_SNOOZED;
     /* A requeue may repeat for hours, and would push the job's failures out of its history. */
-    struct attempt *a = end->requeue ? NULL : attempt_of(core, job, ATTEMPT_SNOOZED, end);
+    struct attempt *a = end->requeue ? NULL : attempt_of(core, job, outcome, end);
     uint64_t delay_ms = end->has_delay ? end->delay_ms : job->spec->backoff.base_ms;
     new_run(job);
     schedule(core, job, end->requeue ? 0 : delay_ms);
     bool ran = job_leave(core, job);
-    update(core, job, job->head.seq, ran)->update.attempt = a;
-    if (a)
+    struct op *op = update(core, job, job->head.seq, ran);
+    op->update.attempt = a;
+    op->update.cause = end->failed ? CAUSE_FAILED : CAUSE_NONE;
+    if (a && end->failed)
+        publish_job(core, TOPIC_JOB_FAILED, job->batch, &told, a->worker, a->code);
+    else if (a)
         publish_job(core, TOPIC_JOB_SNOOZED, job->batch, &job->head, a->worker, a->code);
     if (was_parked)
         revived(core, job);
@@ -338,7 +337,7 @@ void change_lapse(struct core *core, struct job *job, enum loss loss)
     bool never = never_ran(core, job);
     bool counted = loss != LOSS_UNCOUNTED && !job->prefetched && !job->unsent;
     if (counted) {
-        forgive(job);
+        failures_forgive(&job->head, job->spec->max_attempts);
         job->head.losses++;
         job->head.flags |= JOB_LOSS_COUNTED;
         if (job->head.losses >= MAX_LOSSES && loss == LOSS_ALONE) {
@@ -435,7 +434,7 @@ void change_revive(struct core *core, struct job *job, enum parked_action action
     new_run(job);
     job->head.failures = job->head.losses = job->head.forgiven = 0;
     job->head.begun_ms = 0;
-    job->head.flags &= ~(uint32_t)JOB_GIVEN_BACK;
+    job->head.flags &= ~(uint32_t)(JOB_GIVEN_BACK | JOB_UNCOUNTED);
     job->head.seq = core_draw_ids(core, 1);
     job->head.due_ms = core->wall_ms;
     job_set_expiry(core, job, 0);
@@ -465,7 +464,8 @@ void change_forgive(struct core *core, struct job *job)
     if (!granted || job->head.failures + job->head.losses == 0)
         return;
     job->head.flags |= JOB_ADVANCED;
-    forgive(job);
+    failures_forgive(&job->head, job->spec->max_attempts);
+    failures_drop_uncounted(&job->head);
     if (job->head.failures + job->head.losses == 0)
         update(core, job, job->head.seq, false);
 }

@@ -131,6 +131,7 @@ struct run_end { /* how a run ended, as far as it is known */
     bool discard; /* the handler asks for what discard_failed does */
     bool handled; /* it gets no on_failure job, and its checkpoint forgives no failure */
     bool requeue; /* the job waits in its queue instead of snoozing */
+    bool failed;  /* a snooze because of an error, which is a failure that uses no attempt */
 };
 
 /* Ends the job in the state that `event` leads to. `end` may be NULL; its slices must be valid as

@@ -40,6 +40,7 @@ struct run_end run_end_of(const struct event *e, uint32_t at, struct slice resul
     end.discard = d->discard;
     end.handled = d->handled;
     end.requeue = d->requeue && (d->hold || !end.has_delay);
+    end.failed = d->failed && !end.requeue;
     return end;
 }
 
@@ -146,6 +147,10 @@ void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
     case OUTCOME_SNOOZED:
         if (end.hold)
             apply_handler_hold(core, job, &end, access);
+        if (end.failed) {
+            named(&end, "failed");
+            set_aside_on_failure(core, job, &end, false);
+        }
         change_snooze(core, job, &end);
         break;
     default: /* released, or stopped because of a cancel that never reached this job */

@@ -192,6 +192,7 @@ static void take_detail(const struct msg_detail *from, struct detail *to)
         .discard = from->discard,
         .handled = from->handled,
         .requeue = from->requeue,
+        .failed = from->failed,
         .has_delay = (from->has & MSG_BIT(detail, delay_ms)) != 0};
 }
 

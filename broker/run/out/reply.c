@@ -309,6 +309,8 @@ void reply_job(struct buf *out, const struct job_view *view)
     put_batches(&map, &view->spec);
     put_text(&map, "unwatched", slice_str(view->stall_unwatched ? "stall" : ""));
     put_number(&map, "failures", head->failures);
+    if (job_used_attempts(head) < head->failures)
+        put_bool(&map, "failures_uncounted", true);
     put_number(&map, "losses", head->losses);
     put_value(&map, "result", view->result);
     put_cut_values(&map, view);

@@ -27,9 +27,11 @@ void reply_figures(struct map_writer *map, const struct figures *f)
     put_rate(map, "submitted_per_s", f->per_s[RATE_SUBMITTED]);
     put_rate(map, "completed_per_s", f->per_s[RATE_COMPLETED]);
     put_rate(map, "failed_per_s", f->per_s[RATE_FAILED]);
+    put_rate(map, "parked_per_s", f->per_s[RATE_PARKED]);
     put_rate(map, "submitted_per_s_1m", f->per_s_1m[RATE_SUBMITTED]);
     put_rate(map, "completed_per_s_1m", f->per_s_1m[RATE_COMPLETED]);
     put_rate(map, "failed_per_s_1m", f->per_s_1m[RATE_FAILED]);
+    put_rate(map, "parked_per_s_1m", f->per_s_1m[RATE_PARKED]);
     put_quantiles(map, "wait_ms", &f->latency[LATENCY_WAIT]);
     put_quantiles(map, "run_ms", &f->latency[LATENCY_RUN]);
     put_quantiles(map, "total_ms", &f->latency[LATENCY_TOTAL]);

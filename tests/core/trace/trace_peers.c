@@ -157,6 +157,7 @@ static const struct {
                 {"park", OUTCOME_PARKED, NULL},
                 {"discard", OUTCOME_DISCARDED, NULL},
                 {"snooze", OUTCOME_SNOOZED, NULL},
+                {"retried", OUTCOME_SNOOZED, "IOError"},
                 {"release", OUTCOME_RELEASED, NULL},
                 {"cancelled", OUTCOME_CANCELLED, NULL},
                 {"timeout", OUTCOME_TIMEOUT, NULL}};
@@ -177,6 +178,7 @@ static struct result_text parse_result(struct trace *t, char *text)
         if (strcmp(outcome, outcomes[i].name) == 0) {
             r.outcome = outcomes[i].outcome;
             r.code = outcomes[i].code;
+            r.failed = r.outcome == OUTCOME_SNOOZED && r.code;
             r.result = r.outcome == OUTCOME_COMPLETED ? "done" : NULL;
             return r;
         }

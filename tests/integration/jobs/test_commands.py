@@ -24,8 +24,8 @@ ATTEMPT = ["attempt", "worker", "started_at", "ended_at", "outcome", "code", "me
 QUEUE = ["queue", "paused", "ready", "running", "scheduled", "blocked", "failing", "parked",
          "completed", "failed", "lost", "cancelled", "expired", "oldest_ready_s",
          "oldest_waiting_s", "holds", "submitted_per_s", "completed_per_s", "failed_per_s",
-         "submitted_per_s_1m", "completed_per_s_1m", "failed_per_s_1m", "wait_ms", "run_ms",
-         "total_ms"]
+         "parked_per_s", "submitted_per_s_1m", "completed_per_s_1m", "failed_per_s_1m",
+         "parked_per_s_1m", "wait_ms", "run_ms", "total_ms"]
 WORKER = ["name", "session", "state", "host", "pid", "version", "commit", "queues", "kinds",
           "slots", "queue_slots", "running", "drained", "jobs", "progress", "failing"]
 ID = re.compile(r"^[0-9a-hjkmnp-tv-z]{13}$")

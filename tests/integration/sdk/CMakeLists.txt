@@ -34,6 +34,8 @@ muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
 muster_integration(failures.ActiveJob failures.Bullmq failures.Celery failures.Django
                    failures.OlderCelery failures.Page failures.Python failures.Ruby failures.Sidekiq
                    failures.TypeScript)
+muster_integration(framework_retries.Rails framework_retries.MixedRails
+                   framework_retries.MixedCelery framework_retries.MixedCeleryOnOldBroker)
 # These compute instead of waiting, so each counts as two tests.
 set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 2)
 # Unless it starts first, it finds two free slots only at the end, and then runs alone.
@@ -47,7 +49,8 @@ muster_nightly(integration.celery.OlderTasks integration.celery.OlderWorkers
 muster_nightly(integration.bullmq_disturbed integration.celery_disturbed
                integration.sidekiq_disturbed integration.bullmq_move.Move
                integration.bullmq_move.OlderWeb integration.conformance_spool_stuck
-               integration.sdk_shards)
+               integration.sdk_shards integration.framework_retries.MixedCelery
+               integration.framework_retries.MixedCeleryOnOldBroker)
 if(PQ_FOUND)
   muster_integration(postgres_step_kills sql_database)
 endif()

@@ -162,12 +162,16 @@ class Celery(ConformanceWithTimeouts, celery.CeleryCase):
         return self.send(f"bill.apply_async([{way!r}], soft_time_limit={limit})")
 
     def test_errors_that_the_task_handles(self):
-        for how, outcome in ("retry", "snoozed"), ("reject", "failed"), ("exit", "failed"):
+        for how in "retry", "quiet retry", "reject", "exit":
             with self.subTest(how):
                 attempt = self.first_attempt(self.send(f"handle.delay({how!r})"))
-                self.assertEqual(attempt["outcome"], outcome)
+                self.assertEqual(attempt["outcome"], "failed")
                 self.assertIn(f"KeyError: 'customer'\n{self.frame('plain')}", self.summary(attempt))
                 self.assertEqual(attempt["log"].count(", in plain"), 1)
+
+    def test_a_retry_without_an_error_is_a_snooze(self):
+        attempt = self.first_attempt(self.send("handle.delay('poll')"))
+        self.assertEqual(attempt["outcome"], "snoozed")
 
     def test_an_error_that_is_passed_without_being_raised(self):
         for how in "wrap", "hide":
@@ -233,7 +237,7 @@ class ActiveJob(Ruby):
 
     def test_retry_on_shows_the_error_that_it_handles(self):
         attempts = self.fail_twice("plain")["attempts"]
-        self.assertEqual([attempt["outcome"] for attempt in attempts], ["snoozed", "failed"])
+        self.assertEqual([attempt["outcome"] for attempt in attempts], ["failed", "failed"])
         for attempt in attempts:
             self.assertIn(f"failed with KeyError: key not found: :customer\n{self.frame('plain')}",
                           self.summary(attempt))

@@ -225,9 +225,32 @@ static void track_give_backs_and_failures(struct known_job *j, const struct op *
         j->failures = 0; /* the job has made progress, so the count starts again */
         j->advanced = false;
     }
-    if (fault && h->failures != j->failures + (a->outcome == ATTEMPT_FAILED))
-        model_fail("job %s has %u failures after %u", j->args, h->failures, j->failures);
-    j->failures = h->failures;
+    uint32_t counted = h->flags & JOB_UNCOUNTED ? 0 : h->failures;
+    if (fault && !(h->state == JOB_PARKED && j->uncounted) &&
+        counted != j->failures + (a->outcome == ATTEMPT_FAILED))
+        model_fail("job %s has %u failures after %u", j->args, counted, j->failures);
+    j->failures = counted;
+}
+
+/* A failure that the framework retries makes the job failing, but never parks it or uses an
+ * attempt. Another failure restarts the count, unless it parks the job. */
+static void track_uncounted_failures(struct known_job *j, const struct op *op)
+{
+    const struct job_head *h = &op->update.head;
+    const struct attempt *a = op->update.attempt;
+    uint32_t uncounted = h->flags & JOB_UNCOUNTED ? h->failures : 0;
+    bool failed = op->update.cause == CAUSE_FAILED, right;
+    if (a && slice_is(a->code, RETRIED_CODE))
+        right = failed && a->outcome == ATTEMPT_FAILED && h->state == JOB_SCHEDULED &&
+                (uncounted ? uncounted == j->uncounted + 1 : h->failures == j->failures);
+    else if (failed)
+        right = uncounted == 0 || (h->state == JOB_PARKED && uncounted == j->uncounted + 1);
+    else
+        right = uncounted == 0 || uncounted == j->uncounted;
+    if (!right || (failed && h->failures == 0))
+        model_fail("job %s has %u failures, %u uncounted, after %u counted and %u uncounted",
+                   j->args, h->failures, uncounted, j->failures, j->uncounted);
+    j->uncounted = uncounted;
 }
 
 static void on_update_committed(struct model *m, const struct op *op)
@@ -243,6 +266,7 @@ static void on_update_committed(struct model *m, const struct op *op)
     if (h->run == j->run && j->flags & JOB_SPENT && !(h->flags & JOB_SPENT) &&
         j->granted_run != h->run)
         model_fail("job %s: run %u is taken back by a session that never had it", j->args, h->run);
+    track_uncounted_failures(j, op);
     track_give_backs_and_failures(j, op);
     if (op->update.attempt && op->update.attempt->outcome == ATTEMPT_TIMEOUT)
         j->timeout_ms = 0; /* a clock may have jumped; the oracle judges whether it is too early */

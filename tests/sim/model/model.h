@@ -52,6 +52,7 @@ struct known_job {
     uint32_t flags;
     uint8_t priority, state;
     uint32_t failures, given_back; /* given_back: times in a row that a host could not start it */
+    uint32_t uncounted;            /* failures that have used no attempt; not in `failures` */
     uint32_t committed_checkpoint; /* the newest, as model_checkpoint_value() */
     bool ended;
     /* ---- as sealed for the store; a crash may still undo it ---- */

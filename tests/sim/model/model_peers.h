@@ -9,6 +9,8 @@
 #include "proto/base/limits.h"
 #include "proto/base/slice.h"
 
+#define RETRIED_CODE "retried" /* of a snooze that is a failure */
+
 #define MODEL_WORKERS 4
 #define NAMES         3           /* queues q0.. and kinds k0.. */
 #define GROUP_NAMES   (2 * NAMES) /* in each queue: g0.., and u0.. for unique keys */

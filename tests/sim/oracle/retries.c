@@ -62,6 +62,10 @@ void check_retry_is_allowed(const struct oracle *o, const struct start *start)
         start->attempt <= last->attempt)
         fail_promise(o, PROMISE_ATTEMPTS, j->id, "has attempt %u after attempt %u has failed",
                      start->attempt, last->attempt);
+    if (last->outcome == OUTCOME_SNOOZED && last->detail.failed && last->counted &&
+        start->attempt > last->attempt)
+        fail_promise(o, PROMISE_ATTEMPTS, j->id, "has used attempt %u on its framework's retry",
+                     last->attempt);
     uint64_t waited_ms = now_ms(o) - last->reported_ms;
     bool timed = !o->clock_set && !may_have_received_order(j, HURRY) && !may_be_woken(o, j);
     if (timed && waited_ms < least_retry_delay_ms(start))

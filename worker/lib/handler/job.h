@@ -48,6 +48,7 @@ struct job_note {
     bool discard; /* the job is to be cancelled instead of parked */
     bool handled; /* the application has run its own failure hooks, and counts its own retries */
     bool requeue; /* the job waits in its queue instead of snoozing */
+    bool failed;  /* the job snoozes because of the error in `code` and `message` */
     uint8_t *log;
     size_t log_len;
     uint64_t log_bytes; /* size of everything it logged; 0: unknown */

@@ -362,6 +362,18 @@ int run_fail_and_discard(muster_run_t *run, const char *code, const char *messag
     return error;
 }
 
+int run_fail_and_snooze(muster_run_t *run, const char *code, const char *message, uint64_t delay_ms)
+{
+    struct job *job;
+    int error = find_undecided(run, &job);
+
+    if (!error)
+        error = note_outcome(job, OUTCOME_SNOOZED, code, message, delay_ms);
+    if (!error)
+        job->note->failed = true;
+    return error;
+}
+
 int muster_run_snooze(muster_run_t *run, uint64_t delay_ms)
 {
     if (!delay_ms)

@@ -51,6 +51,9 @@ int run_snooze(muster_run_t *run, struct snooze snooze);
 uint8_t run_hold_scope(struct slice word);
 /* Like muster_run_park(), but the job is then cancelled, as with discard_failed. */
 int run_fail_and_discard(muster_run_t *run, const char *code, const char *message);
+/* Like muster_run_snooze(), but the run is recorded as a failure that uses no attempt. */
+int run_fail_and_snooze(muster_run_t *run, const char *code, const char *message,
+                        uint64_t delay_ms);
 /* Sets an outcome that only the worker itself may set: OUTCOME_CANCELLED, OUTCOME_TIMEOUT.
  * Otherwise like muster_run_fail(). */
 int run_stopped(muster_run_t *run, enum outcome outcome, const char *code, const char *message);

@@ -140,6 +140,7 @@ static int add_detail(const struct results *o, struct result_frame *f, const str
         .discard = n->discard,
         .handled = n->handled,
         .requeue = n->requeue,
+        .failed = n->failed,
     };
 
     if (n->exit_status >= 0) {

@@ -33,6 +33,8 @@ def handle(task, how):
     if how == "apply":
         charge.apply()
         return
+    if how == "poll":
+        raise task.retry(countdown=3600)
     try:
         billing.plain()
     except KeyError as error:
@@ -44,4 +46,7 @@ def handle(task, how):
             raise Reject(ValueError("not ready")) from None
         if how == "exit":
             sys.exit(3)
+        if how == "quiet retry":
+            task.retry(countdown=3600, throw=False)
+            return
         raise task.retry(countdown=3600)

@@ -198,7 +198,7 @@ class StepErrorTest < SagaTest
       proc { retry_on(IOError, attempts: 1) { |job, _| job.retry_job } } => 3 }
       .each do |body, tries|
       assert_equal ["completed", *["ship"] * tries, "IOError"], saga_with_attempts(&body)
-      assert_equal [tries, 0], [@job.steps.first[:tries], @job.failures]
+      assert_equal [tries, tries - 1], [@job.steps.first[:tries], @job.failures]
     end
   end
 

@@ -88,6 +88,30 @@ static void answers_are_taken(void **state)
     }
 }
 
+static int read_channel_line(const char *line, struct serve_answer *ret)
+{
+    return serve_line_channel(slice_str(line), &scratch, ret, why, sizeof why);
+}
+
+static void a_snooze_on_a_channel_may_be_a_failure(void **state)
+{
+    struct serve_answer a;
+
+    (void)state;
+    assert_int_equal(read_channel_line("{\"token\":\"a\",\"failure\":{\"code\":\"E\",\"message\":"
+                                       "\"m\"},\"snooze\":\"2s\"}",
+                                       &a),
+                     0);
+    assert_true(a.verdict == SERVE_SNOOZE && a.delay_ms == 2000 && a.failure.len);
+    assert_string_equal(a.code, "E");
+    assert_string_equal(a.message, "m");
+    assert_int_equal(read_channel_line("{\"token\":\"a\",\"snooze\":true,\"failure\":null}", &a),
+                     0);
+    assert_int_equal(a.failure.len, 0);
+    assert_int_equal(read_channel_line("{\"token\":\"a\",\"snooze\":true,\"failure\":{}}", &a),
+                     MUSTER_EINVAL);
+}
+
 static void results_are_values(void **state)
 {
     static const struct {
@@ -348,6 +372,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(answers_are_taken),
+        cmocka_unit_test(a_snooze_on_a_channel_may_be_a_failure),
         cmocka_unit_test(results_are_values),
         cmocka_unit_test(results_are_kept_as_near_as_can_be),
         cmocka_unit_test(others_are_explained),

@@ -44,7 +44,7 @@ def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
     error = traced.error
     if run.retry:
         cause = error.exc if isinstance(error, Retry) else error
-        return answer_for_retry(run.token, run.retry, cause)
+        return answer_for_retry(run.token, run.retry, cause or run.retried_error)
     if error is None or isinstance(error, (Ignore, Retry)):
         return {"ok": None}  # the result is in the application's backend
     if requeued:

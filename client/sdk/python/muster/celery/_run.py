@@ -28,6 +28,9 @@ _LOG_PART_MAX = 60_000  # bytes
 _CHECKPOINT_MAX = 60_000  # bytes of JSON; muster allows 64 KiB
 _WRAPPER_CLASS = "ExceptionWithTraceback"  # since billiard 4
 
+# A pool's child inherits the `except` block in which it was forked.
+_error_around_task: ContextVar[BaseException | None] = ContextVar("muster.celery.outer_error")
+
 
 def identify(message: Message) -> tuple[object, ...]:
     """What a retry must have in common with its task to remain the same job."""
@@ -63,6 +66,12 @@ def _underlying_error(raised: BaseException | None) -> BaseException | None:
     return given
 
 
+def _error_being_handled() -> BaseException | None:
+    """Returns the error in whose `except` block the task is, or None."""
+    raised = sys.exc_info()[1]
+    return None if raised is _error_around_task.get() else _underlying_error(raised)
+
+
 class NextAttempt(NamedTuple):
     """What a task has sent with retry()."""
 
@@ -86,6 +95,7 @@ class Run:
     unsent_log: bytes = b""
     failure_text: str = ""  # the traceback and summary, held back so that they end the log
     retry: NextAttempt | None = field(default=None, repr=False)
+    retried_error: BaseException | None = None  # what the task was handling when it called retry()
 
     @property
     def job_id(self) -> str:
@@ -111,6 +121,7 @@ class Run:
 
         due = eta.timestamp() if eta else time.time()
         self.retry = NextAttempt(envelope, due)
+        self.retried_error = _error_being_handled()
         self._report("retry", to_json(self.retry).encode())
         return True
 
@@ -237,6 +248,7 @@ def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced | Non
         return None
 
     _capture_logs(run.task_module)
+    _error_around_task.set(sys.exc_info()[1])
     earlier = current_run.set(run)
     try:
         traced = Traced(run, tracer(*arguments))
@@ -258,6 +270,9 @@ def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced | Non
         raise
     finally:
         current_run.reset(earlier)
+        if run.retried_error:
+            run.note_failure(run.retried_error)  # with throw=False, nothing else has noted it
+            run.retried_error = get_pickleable_exception(run.retried_error)
         if run.failure_text:
             run.log(run.failure_text)
             run.failure_text = ""  # it need not travel back with the result

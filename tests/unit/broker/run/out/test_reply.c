@@ -244,8 +244,8 @@ static void queues(void **state)
                                     .oldest_ready_ms = 1500,
                                     .oldest_waiting_ms = 500,
                                     .holds = 11,
-                                    .figures = {.per_s = {10.5, 11.5, 12.5},
-                                                .per_s_1m = {13.5, 14.5, 15.5},
+                                    .figures = {.per_s = {10.5, 11.5, 12.5, 0.25},
+                                                .per_s_1m = {13.5, 14.5, 15.5, 0.75},
                                                 .latency = {[LATENCY_RUN] = {9, 1500, 2500, 1}}}};
     reply_queues(&out, &view, 1);
     expect_json("[{\"queue\":\"mail\",\"paused\":true,\"ready\":1,\"running\":2,\"scheduled\":3,"
@@ -254,8 +254,9 @@ static void queues(void **state)
                 "8,\"expired\":9,"
                 "\"oldest_ready_s\":1.5,\"oldest_waiting_s\":0.5,\"holds\":11,\"submitted_per_s\":"
                 "10.5,\"completed_per_s\":11.5,"
-                "\"failed_per_s\":12.5,\"submitted_per_s_1m\":13.5,\"completed_per_s_1m\":14.5,"
-                "\"failed_per_s_1m\":15.5,\"wait_ms\":null,"
+                "\"failed_per_s\":12.5,\"parked_per_s\":0.25,"
+                "\"submitted_per_s_1m\":13.5,\"completed_per_s_1m\":14.5,"
+                "\"failed_per_s_1m\":15.5,\"parked_per_s_1m\":0.75,\"wait_ms\":null,"
                 "\"run_ms\":{\"p50\":1.5,\"p95\":2.5,\"p99\":0.001},\"total_ms\":null}]");
 }
 

@@ -62,7 +62,7 @@ module Muster
         outer = Thread.current.thread_variable_get(:muster_attempt) # with an inline fake
         Thread.current.thread_variable_set(:muster_attempt, self)
         execute_or_park
-        run.log_failure(@handled_error) if @handled_error && @decision == "enqueue_retry"
+        log_retried_error
         checkpoint_and_snooze if @state
         run.steps.make_last_try(@final_error) if @final_error
         raise Discard if @decision == "discard"
@@ -99,11 +99,29 @@ module Muster
 
       private
 
+      def log_retried_error
+        error = (@handled_error if @decision == "enqueue_retry") || retried_failure
+        run.log_failure(error) if error
+      end
+
+      # The error because of which the job runs again, or nil. A pause for a deploy is no failure.
+      def retried_failure
+        error = @handled_error || @retried_error
+        run.failure(error) if error && !continuation?(error, :Interrupt)
+      end
+
       # A Snooze opens the given-up step whose error is its cause. `retry_on` must not do that.
       def checkpoint_and_snooze
         run.save_checkpoint({ "active_job" => @state })
         cause = @retried_error unless @counted_by_retry_on && @decision == "enqueue_retry"
-        raise Snooze.new([@resume_at.to_f - Time.now.to_f, 0].max), cause:
+        snooze = Snooze.new([@resume_at.to_f - Time.now.to_f, 0].max)
+        failure = retried_failure
+        snooze.answer[:failure] = describe(failure) if failure
+        raise snooze, cause:
+      end
+
+      def describe(error)
+        run.error_code_and_message(error, Exceptions.read_or(error.class) { error.message })
       end
 
       # A job with steps stays where it is, since a new job would repeat them. So does the child
@@ -121,14 +139,16 @@ module Muster
       rescue Outcome
         raise
       rescue Exception => e # rubocop:disable Lint/RescueException
-        raise unless @decision == "retry_stopped" || continuation_error?(e)
+        raise unless @decision == "retry_stopped" || continuation?(e, :Error)
 
         run.steps.make_last_try(e)
         raise GivenUp.new(e.message, code: e.class.name)
       end
 
-      def continuation_error?(error)
-        defined?(::ActiveJob::Continuation) && error.is_a?(::ActiveJob::Continuation::Error)
+      # Whether the error is of the class with this name in Rails 8.1's continuations.
+      def continuation?(error, name)
+        defined?(::ActiveJob::Continuation) &&
+          error.is_a?(::ActiveJob::Continuation.const_get(name))
       end
     end
   end

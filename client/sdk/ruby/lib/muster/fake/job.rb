@@ -8,7 +8,8 @@ module Muster
       # By the answer of a run: the outcome of the attempt, and the state of the job.
       OUTCOMES = { ok: %w[completed completed], error: %w[failed scheduled],
                    park: %w[failed parked], snooze: %w[snoozed scheduled],
-                   hold: %w[snoozed scheduled], discard: %w[cancelled cancelled] }.freeze
+                   failure: %w[failed scheduled], hold: %w[snoozed scheduled],
+                   discard: %w[cancelled cancelled] }.freeze
 
       attr_accessor :options, :waiting, :inline
       # The row of the step at which the last run has ended, or nil.
@@ -121,7 +122,11 @@ module Muster
 
       # A discard with an error is a failure for good, after which the job is not kept.
       def end_attempt(answer, &submit)
-        apply_answer(*((answer in { discard: Hash => fault }) ? [:park, fault] : answer.first))
+        case answer
+        in { discard: Hash => fault } then apply_answer(:park, fault)
+        in { snooze: _, failure: } then apply_answer(:failure, failure)
+        else apply_answer(*answer.first)
+        end
         handle_cancel(&submit) if answer[:discard] == true
         fail_for_good(&submit) if state == "parked"
         self.state = "cancelled" if answer[:discard]
@@ -143,7 +148,7 @@ module Muster
       def job_line
         { max_attempts: MAX_ATTEMPTS, **options,
           **to_h.slice(:id, :kind, :queue, :args, :group_key, :checkpoint),
-          attempt: failures + 1, token: "#{id}.#{attempts.size + 1}" }
+          attempt: used_attempts + 1, token: "#{id}.#{attempts.size + 1}" }
       end
 
       def waiter_verdict(batches)
@@ -170,7 +175,7 @@ module Muster
       def apply_answer(type, value = nil)
         outcome, self.state = OUTCOMES.fetch(type)
         fault = outcome == "failed" ? value : { code: nil, message: nil }
-        record_failure(fault) if outcome == "failed"
+        record_failure(fault, counted: type != :failure) if outcome == "failed"
         self.awaited = nil unless type == :snooze
         self.error = nil if type == :ok
         self.result = Values.copy(value) if type == :ok
@@ -178,10 +183,16 @@ module Muster
         attempts << { attempt: attempts.size + 1, outcome:, log: @log, **fault }
       end
 
-      def record_failure(fault)
+      def used_attempts = @uncounted ? 0 : failures
+
+      # As in the broker, the count restarts when failures begin or cease to use attempts.
+      def record_failure(fault, counted:)
+        last = used_attempts + 1 >= options.fetch(:max_attempts, MAX_ATTEMPTS)
+        self.state = "parked" if counted && last
+        restarts = counted ? @uncounted && state != "parked" : !@uncounted
+        self.failures = restarts ? 1 : failures + 1
         self.error = fault
-        self.failures += 1
-        self.state = "parked" if failures >= options.fetch(:max_attempts, MAX_ATTEMPTS)
+        @uncounted = !counted
       end
     end
   end
