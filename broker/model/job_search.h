@@ -20,6 +20,7 @@ struct running_job {
 /* More filters for OP_LIST. All 0: none. */
 struct job_search {
     struct slice text;     /* words, as for text_search_begin() */
+    bool whole_words;      /* none of them matches inside a longer word */
     bool no_values;        /* do not search args and results for them */
     struct slice id_paths; /* exceptions to no_values, as in LIST */
     /* Limits the submit time, or with `ended` or `failing`, the time of that event. 0: no limit */

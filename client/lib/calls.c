@@ -73,6 +73,7 @@ static uint64_t needs(const struct msg *request)
                (request->list.unique_key.len ? CAN_UNIQUE_KEY : 0) |
                (request->list.group_key.len ? CAN_FLOW : 0) |
                (request->list.batch.len ? CAN_BATCHES : 0) |
+               (request->list.whole_words ? CAN_WHOLE_WORDS : 0) |
                (needs_list_count(&request->list) ? CAN_LIST_COUNT : 0);
     case MSG_WORKERS:
         return request->workers.lost ? CAN_FAILING : 0;

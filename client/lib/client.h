@@ -266,6 +266,7 @@ int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t co
 /* Further filters for a list; all 0: none. MUSTER_EUNKNOWN_TYPE: the broker is too old for them. */
 struct client_search {
     const char *text;              /* only jobs that contain all of these words */
+    bool whole_words;              /* none of them matches inside a longer word */
     uint64_t since_ms, until_ms;   /* submitted between these times; 0: any time */
     bool ended;                    /* the times are those of the end */
     uint32_t failing;              /* only jobs with so many failures that will be tried again */

@@ -279,6 +279,7 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
     m->limit = f->limit;
     if (search) {
         m->text = slice_str(search->text);
+        m->whole_words = search->whole_words;
         m->since = search->since_ms;
         m->until = search->until_ms;
         m->ended = search->ended;

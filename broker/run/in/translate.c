@@ -162,6 +162,7 @@ static int take_search(struct translation *r, const struct msg_list *list)
     if (since > list->after)
         r->event->list.after = since;
     *search = (struct job_search){.text = list->text,
+                                  .whole_words = list->whole_words != 0,
                                   .no_values = list->no_values != 0,
                                   .id_paths = list->id_paths,
                                   .ended = list->ended != 0,

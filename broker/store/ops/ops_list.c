@@ -514,6 +514,7 @@ static int list(struct listing *l)
         return error;
     if (!text_search_begin(&l->filter.words, l->op->list.search.text))
         return store_misuse(l->s, "more to look for than there can be", 0);
+    l->filter.words.whole_words = l->op->list.search.whole_words;
     if (l->op->list.search.key.len)
         return list_by_key(l);
     if (l->op->list.search.unique_key.len)

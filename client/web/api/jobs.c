@@ -185,6 +185,7 @@ static bool parse_search_params(struct request *r, struct client_search *ret)
         ret->id_paths = redact_visible_id_paths();
     return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&
            param_flag(r, "ended", &ret->ended) && param_failing_flag(r, &ret->failing) &&
+           param_flag(r, "whole_words", &ret->whole_words) &&
            parse_blocked_param(r, &ret->blocked) &&
            param_duration(r, "except_retain_for", DELAY_MAX_MS, &ret->except_retain_for_ms) &&
            param_batch_pattern(r, "batch", &ret->batch) &&

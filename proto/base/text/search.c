@@ -39,6 +39,7 @@ static void add_word(struct text_search *s, struct slice word)
 bool text_search_begin(struct text_search *s, struct slice text)
 {
     s->count = s->found = s->numbers = s->fields = 0;
+    s->whole_words = false;
     if (text.len >= TEXT_SEARCH_BYTES) /* a word's length must fit into the bytes of `steps` */
         return false;
     for (size_t i = 0; i < text.len; i++)
@@ -59,7 +60,27 @@ void text_search_reset(struct text_search *s)
     s->found = 0;
 }
 
-static bool contains_word(struct slice text, const struct text_search_word *w)
+/* An index before the start of the text has wrapped around, and so is out of range too. */
+static bool is_letter_or_digit(struct slice text, size_t at)
+{
+    uint8_t c = at < text.len ? to_lower(text.data[at]) : 0;
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || c >= 0x80;
+}
+
+/* Whether the byte at `next` to a match continues its word. The joiners of dates, times, decimals
+ * and UUIDs do so if the word goes on `beyond` them. */
+static bool continues_word(struct slice text, size_t next, size_t beyond)
+{
+    bool joins = next < text.len && memchr("-:.", text.data[next], 3);
+    return is_letter_or_digit(text, joins ? beyond : next);
+}
+
+static bool is_whole_word(struct slice text, size_t first, size_t last)
+{
+    return !continues_word(text, first - 1, first - 2) && !continues_word(text, last + 1, last + 2);
+}
+
+static bool contains_word(struct slice text, const struct text_search_word *w, bool whole)
 {
     size_t last = w->word.len - 1;
     for (size_t at = last; at < text.len;) {
@@ -67,7 +88,7 @@ static bool contains_word(struct slice text, const struct text_search_word *w)
         size_t same = 0;
         while (same <= last && to_lower(text.data[at - same]) == w->word.data[last - same])
             same++;
-        if (same > last)
+        if (same > last && (!whole || is_whole_word(text, at - last, at)))
             return true;
         at += w->steps[c];
     }
@@ -82,7 +103,7 @@ static bool are_all_words_found(const struct text_search *s)
 bool text_search_in_text(struct text_search *s, struct slice text)
 {
     for (uint32_t i = 0; i < s->count; i++)
-        if (!(s->found >> i & 1) && contains_word(text, &s->words[i]))
+        if (!(s->found >> i & 1) && contains_word(text, &s->words[i], s->whole_words))
             s->found |= 1u << i;
     return are_all_words_found(s);
 }

@@ -12,6 +12,7 @@ struct text_search {
     uint32_t found;   /* one bit per word: found since text_search_reset() */
     uint32_t numbers; /* one bit per word: could be part of a number */
     uint32_t fields;  /* one bit per word: could be NAME:VALUE */
+    bool whole_words; /* set after text_search_begin(): no word matches inside a longer one */
     uint8_t text[TEXT_SEARCH_BYTES];
     struct text_search_word {
         struct slice word;  /* in `text`, with ASCII letters in lower case */
@@ -31,7 +32,7 @@ bool text_search_begin(struct text_search *s, struct slice text);
 /* Forgets what was found, for the next job. */
 void text_search_reset(struct text_search *s);
 /* Returns true when all words have been found, here or earlier. Words are literal and may be part
- * of longer ones. ASCII letters match in upper and lower case. */
+ * of longer ones, except with `whole_words`. ASCII letters match in upper and lower case. */
 bool text_search_in_text(struct text_search *s, struct slice text);
 /* Like text_search_in_text(), for the texts, keys and numbers in a msgpack value. Numbers are
  * compared as in JSON. A word NAME:VALUE also matches a key NAME, at any depth, that has this whole

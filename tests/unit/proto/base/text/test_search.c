@@ -133,6 +133,26 @@ static void test_a_field_is_matched_by_key_and_value(void **state)
         assert_false(is_found_in_value(others[i], value));
 }
 
+static void test_whole_words_are_not_found_inside_longer_ones(void **state)
+{
+    static const char *const found[] = {"471",  "Order/471", "(471)", "is 471.",
+                                        "471:", "user_471",  ".471",  "4711 and 471"};
+    static const char *const others[] = {"4711",    "1471",     "a471",      "471\xc3\xa9", "471.5",
+                                         "02.471Z", "0a-471-b", "order-471", "12:471",      ""};
+    struct text_search s;
+    (void)state;
+    assert_true(text_search_begin(&s, slice_str("471")));
+    s.whole_words = true;
+    for (size_t i = 0; i < sizeof found / sizeof found[0]; i++) {
+        assert_true(text_search_in_text(&s, slice_str(found[i])));
+        text_search_reset(&s);
+    }
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        assert_false(text_search_in_text(&s, slice_str(others[i])));
+    assert_false(text_search_in_value(&s, BYTES("\xcd\x12\x67"))); /* 4711 */
+    assert_true(text_search_in_value(&s, BYTES("\xcd\x01\xd7")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +162,7 @@ int main(void)
         cmocka_unit_test(test_too_long_a_search_or_too_many_words_are_refused),
         cmocka_unit_test(test_random_searches_agree_with_strstr),
         cmocka_unit_test(test_a_field_is_matched_by_key_and_value),
+        cmocka_unit_test(test_whole_words_are_not_found_inside_longer_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
