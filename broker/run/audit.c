@@ -9,7 +9,9 @@ static const char *const sockets[SIDE_COUNT] = {"backend", "frontend"};
 
 static const char *name_of(const struct principal *key)
 {
-    return key ? key->name : "unknown";
+    if (!key)
+        return "unknown";
+    return key == &principal_anyone ? "none" : key->name;
 }
 
 static bool may_log(const struct broker *b, const struct principal *key, struct quota *quota)
@@ -41,7 +43,7 @@ void audit_refused(struct broker *b, int error, const char *why)
 void audit_order(struct broker *b)
 {
     struct principal *key = b->from.key;
-    if (b->keys && (!b->translator.by_ids || may_log(b, key, &key->orders)))
+    if (!b->translator.by_ids || may_log(b, key, &key->orders))
         log_write(
             LEVEL_INFO, "audit: order",
             LOG_FIELDS(log_text("key", name_of(key)), log_text("order", b->translator.about)));

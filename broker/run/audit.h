@@ -1,5 +1,5 @@
-/* audit.h: logs with which key something was refused or ordered. Each key has a limited number of
- * lines per second; the others are counted. Without keys, there is nobody to name. */
+/* audit.h: logs what was refused or ordered, and with which key. Each key has a limited number of
+ * lines per second; the others are counted. Without keys, all peers share one limit. */
 #ifndef BROKER_RUN_AUDIT_H
 #define BROKER_RUN_AUDIT_H
 
