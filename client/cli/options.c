@@ -199,6 +199,9 @@ int options_take(const struct option_set *sets, size_t set_count, char **args, i
     if (args[0][1] != '-') {
         if (strcmp(args[0], "-h") == 0)
             return options_take(sets, set_count, (char *[]){"--help"}, 1, why, why_size);
+        if (strcmp(args[0], "-f") == 0 &&
+            options_take(sets, set_count, (char *[]){"--follow"}, 1, why, why_size) == 1)
+            return 1;
         (void)snprintf(why, why_size, "unknown option %s; options begin with two dashes", args[0]);
         return -1;
     }

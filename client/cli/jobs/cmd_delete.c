@@ -4,9 +4,11 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/jobs.h"
-#include "client/cli/jobs/search_options.h"
+#include "client/cli/jobs/review.h"
 #include "client/cli/jobs/unknown_queue.h"
 #include "client/lib/question.h"
+
+#define FINISHED (1u << JOB_COMPLETED | 1u << JOB_CANCELLED | 1u << JOB_EXPIRED)
 
 struct delete_values {
     bool all;
@@ -22,6 +24,7 @@ static const struct option_row delete_rows[] = {
     {"kind", OPTION_NAME, "KIND", "with --all: only this kind",
      offsetof(struct delete_values, kind), 0, 0},
     SEARCH_ROWS(struct delete_values, found),
+    REVIEW_ROWS(struct delete_values, found),
     {0},
 };
 
@@ -67,22 +70,16 @@ static int delete_job_chunk(void *deleting, const uint64_t *ids, size_t count)
     return status;
 }
 
-static int find_finished_job_ids(const struct cli *cli, const struct delete_values *v,
-                                 struct buf *ids)
-{
-    struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
-    int status = 0;
-    for (enum job_state state = JOB_COMPLETED; state <= JOB_EXPIRED && !status; state++) {
-        filter.state = job_state_name(state);
-        status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, ids);
-    }
-    return status;
-}
-
 static int delete_jobs(struct cli *cli, const struct delete_values *v, struct buf *ids)
 {
+    const struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
     struct deleting d = {.cli = cli, .named = !v->all};
-    int status = v->all ? find_finished_job_ids(cli, v, ids) : 0;
+    int status = v->all ? search_collect_ids(cli, &v->found, filter, FINISHED, UINT64_MAX, ids) : 0;
+    if (review_is_needed(cli, &v->found)) {
+        status = status ? status : review_jobs(cli, &v->found, "delete", ids);
+        if (status || v->found.dry_run)
+            return status;
+    }
     status = status ? status : search_for_each_id_chunk(ids, delete_job_chunk, &d);
     if (!status && v->all)
         status = search_fail_if_broker_absent(cli, &v->found);
@@ -102,10 +99,8 @@ static int run_delete(struct cli *cli, const void *values, char **args, int coun
     struct buf ids;
     if (v->all == (count > 0))
         return cli_usage(cli, "delete", "specify either job IDs or --all");
-    if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))
-        return cli_usage(cli, "delete",
-                         "--queue, --kind, --group, --batch, --text, --since and --until can only "
-                         "be used with --all");
+    if (!v->all && search_refuse_with_ids(cli, "delete", v->queue, v->kind, &v->found))
+        return EXIT_USAGE;
     buf_init(&ids, SIZE_MAX / 2);
     int status = v->all ? 0 : cli_ids(cli, "delete", args, count, &named);
     if (!status && buf_append(&ids, named, (size_t)count * sizeof *named))

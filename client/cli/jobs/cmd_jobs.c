@@ -8,7 +8,7 @@
 #include "client/cli/interrupt.h"
 #include "client/cli/jobs/job_batch_wait.h"
 #include "client/cli/jobs/jobs.h"
-#include "client/cli/jobs/search_options.h"
+#include "client/cli/jobs/review.h"
 #include "client/cli/jobs/unknown_queue.h"
 #include "client/cli/jobs/wait_display.h"
 #include "client/cli/term/progress.h"
@@ -222,6 +222,7 @@ static const struct option_row cancel_rows[] = {
     {"state", OPTION_TEXT, "STATE", "only jobs that are scheduled, ready or running",
      offsetof(struct cancel_values, state), 0, 0},
     SEARCH_ROWS(struct cancel_values, found),
+    REVIEW_ROWS(struct cancel_values, found),
     {"all", OPTION_FLAG, NULL, "all jobs in all queues", offsetof(struct cancel_values, all), 0, 0},
     {0},
 };
@@ -295,31 +296,46 @@ static int cancel_listed(void *cancelled, const uint64_t *ids, size_t count)
     return status;
 }
 
+static int collect_open_jobs(const struct cli *cli, const struct cancel_values *v, uint64_t before,
+                             struct buf *ids)
+{
+    const struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
+    enum job_state state;
+    bool has_state = v->state && !job_state_parse(slice_str(v->state), &state);
+    return search_collect_ids(cli, &v->found, filter, has_state ? 1u << state : JOBS_OPEN, before,
+                              ids);
+}
+
+static int review_open_jobs(const struct cli *cli, const struct cancel_values *v, uint64_t before)
+{
+    struct buf ids;
+    buf_init(&ids, SIZE_MAX / 2);
+    int status = collect_open_jobs(cli, v, before, &ids);
+    status = status ? status : review_jobs(cli, &v->found, "cancel", &ids);
+    buf_fini(&ids);
+    return status;
+}
+
 static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t before,
                        struct cancelled *c)
 {
-    static const char *const states[] = {"scheduled", "ready", "running"};
-    int status = 0;
     struct buf ids;
     buf_init(&ids, SIZE_MAX / 2);
-    for (size_t i = 0; i < sizeof states / sizeof states[0] && !status; i++) {
-        struct muster_filter filter = {.state = states[i], .queue = v->queue, .kind = v->kind};
-        if (!v->state || strcmp(v->state, states[i]) == 0)
-            status = search_collect_ids(cli, &v->found, filter, before, &ids);
-    }
+    int status = collect_open_jobs(cli, v, before, &ids);
     status = status ? status : search_for_each_id_chunk(&ids, cancel_listed, c);
     buf_fini(&ids);
     return status;
 }
 
 /* Jobs may change their state while they are looked for, so it looks until there are no more. */
-static int cancel_found(struct cli *cli, const struct cancel_values *v, struct cancelled *c)
+static int cancel_found(struct cli *cli, const struct cancel_values *v, uint64_t before,
+                        struct cancelled *c)
 {
-    uint64_t before, count;
-    int status = search_fetch_id_upper_bound(cli, &before);
+    uint64_t count;
+    int status;
     do {
         count = c->count;
-        status = status ? status : cancel_once(cli, v, before, c);
+        status = cancel_once(cli, v, before, c);
     } while (!status && c->count > count);
     status = status ? status : search_fail_if_broker_absent(cli, &v->found);
     progress_clear(&c->progress);
@@ -336,11 +352,16 @@ static int cancel_matching(struct cli *cli, const struct cancel_values *v)
         return cli_usage(cli, "cancel", "--state must be scheduled, ready or running, not \"%s\"",
                          v->state);
     int status = search_check_and_connect(cli, "cancel", &v->found);
-    if (status)
+    bool by_listing = search_has_text_or_time(&v->found);
+    uint64_t before = UINT64_MAX; /* spares the jobs that arrive while a person thinks, too */
+    if (!status && by_listing)
+        status = search_fetch_id_upper_bound(cli, &before);
+    if (!status && review_is_needed(cli, &v->found))
+        status = review_open_jobs(cli, v, before);
+    if (status || v->found.dry_run)
         return status;
     progress_begin(&c.progress, !cli->json, 0, clock_ms());
-    status =
-        search_has_text_or_time(&v->found) ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
+    status = by_listing ? cancel_found(cli, v, before, &c) : cancel_slices(cli, v, &c);
     if (cli->json)
         printf("{\"cancelled\":%" PRIu64 ",\"running\":%" PRIu64 "}\n", c.count, c.running);
     else if (c.running)
@@ -359,6 +380,8 @@ static int run_cancel(struct cli *cli, const void *values, char **args, int coun
     if (count > 0 ? filtered || v->all : !filtered && !v->all)
         return cli_usage(cli, "cancel",
                          "specify job IDs, or one of --queue, --kind, --group, --batch or --all");
+    if (count > 0 && v->found.dry_run)
+        return cli_usage(cli, "cancel", "--dry-run cannot be combined with job IDs");
     if (count == 0 && v->all && (v->queue || v->kind))
         return cli_usage(cli, "cancel", "--all cannot be combined with --queue or --kind");
     if (count == 0 && !v->all && !v->queue && !v->kind && !v->found.group && !v->found.batch)

@@ -110,6 +110,7 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     struct jobs_out out;
     jobs_begin(&out, cli, false, JOBS_ANY_STATE);
     out.shows_worker = state && strcmp(state, "parked") == 0;
+    out.table.has_one_state = state && strcmp(state, "failed") != 0;
     bool more;
     uint64_t limit = v->limit.given ? v->limit.value : LIST_DEFAULT;
     status = list_pages(cli, &out, &filter, &search, before, limit, &more);

@@ -27,7 +27,7 @@ struct logs_values {
 };
 
 static const struct option_row rows[] = {
-    {"follow", OPTION_FLAG, NULL, "keep printing until the job ends",
+    {"follow", OPTION_FLAG, NULL, "keep printing until the job ends (also -f)",
      offsetof(struct logs_values, follow), 0, 0},
     {"attempt", OPTION_COUNT, "N", "print this attempt's log (numbered as in muster show)",
      offsetof(struct logs_values, attempt), 1, UINT32_MAX},

@@ -3,12 +3,10 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/jobs.h"
-#include "client/cli/jobs/search_options.h"
+#include "client/cli/jobs/review.h"
 #include "client/cli/jobs/unknown_queue.h"
 #include "client/lib/question.h"
 #include "proto/base/limits.h"
-
-#define RETRIED (1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING)
 
 struct parked_values {
     bool from_start, new_keys;
@@ -30,6 +28,18 @@ static const struct option_row retry_rows[] = {
     {"kind", OPTION_NAME, "KIND", "with --all: only this kind",
      offsetof(struct parked_values, kind), 0, 0},
     SEARCH_ROWS(struct parked_values, found),
+    {0},
+};
+
+static const struct option_row delete_rows[] = {
+    {"all", OPTION_FLAG, NULL, "all parked jobs that match the filters",
+     offsetof(struct parked_values, all), 0, 0},
+    {"queue", OPTION_NAME, "QUEUE", "with --all: only this queue",
+     offsetof(struct parked_values, queue), 0, 0},
+    {"kind", OPTION_NAME, "KIND", "with --all: only this kind",
+     offsetof(struct parked_values, kind), 0, 0},
+    SEARCH_ROWS(struct parked_values, found),
+    REVIEW_ROWS(struct parked_values, found),
     {0},
 };
 
@@ -111,14 +121,13 @@ static int retry_listed(void *retrying, const uint64_t *ids, size_t count)
 static int retry_found(struct cli *cli, const struct order *order, struct jobs_out *out,
                        const struct parked_values *v)
 {
-    struct muster_filter filter = {.state = "parked", .queue = v->queue, .kind = v->kind};
+    const struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
     struct retrying r = {out, order};
     struct buf ids;
     buf_init(&ids, SIZE_MAX / 2);
-    int status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, &ids);
-    filter.state = "scheduled"; /* until their next attempt */
-    if (!status && parked_runs_now((enum parked_action)order->action))
-        status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, &ids);
+    int status = search_collect_ids(cli, &v->found, filter, 1u << JOB_PARKED, UINT64_MAX, &ids);
+    if (!status && parked_runs_now((enum parked_action)order->action)) /* those between attempts */
+        status = search_collect_ids(cli, &v->found, filter, 1u << JOB_SCHEDULED, UINT64_MAX, &ids);
     status = status ? status : search_for_each_id_chunk(&ids, retry_listed, &r);
     status = status ? status : search_fail_if_broker_absent(cli, &v->found);
     buf_fini(&ids);
@@ -225,12 +234,12 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
     bool by_listing = v->found.group || search_has_text_or_time(&v->found);
     struct jobs_out out;
     int status = 0;
-    jobs_begin(&out, cli, true, remove ? JOBS_ANY_STATE : RETRIED);
+    jobs_begin(&out, cli, true, remove ? JOBS_ANY_STATE : JOBS_OPEN);
     out.says = remove ? "deleted" : NULL;
     out.retried = out.strict = !remove;
     out.idle = order->idle;
     out.sum = v->all && cli->terminal && !cli->json;
-    if (v->all)
+    if (v->all && count == 0)
         status = remove       ? delete_all(cli, &out, v)
                  : by_listing ? retry_found(cli, order, &out, v)
                               : retry_all(cli, order, &out, v);
@@ -239,6 +248,8 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
         status = remove ? delete_some(cli, &out, ids + at, some)
                         : retry_ids(&out, order->action, ids + at, some, true);
     }
+    if (v->all && count > 0 && !status)
+        status = search_fail_if_broker_absent(cli, &v->found);
     int missing = jobs_end(&out);
     if (out.summed)
         printf("%s %zu job%s\n", remove ? "deleted" : "retried", out.summed,
@@ -246,6 +257,21 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
     if (v->all && !status && !missing && out.count == 0)
         tell_none(cli, order, v);
     return status ? status : missing;
+}
+
+/* Deletes only the jobs that were counted, and none that are parked while a person thinks. */
+static int delete_reviewed(struct cli *cli, const struct parked_values *v)
+{
+    const struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
+    struct buf ids;
+    buf_init(&ids, SIZE_MAX / 2);
+    int status = search_collect_ids(cli, &v->found, filter, 1u << JOB_PARKED, UINT64_MAX, &ids);
+    status = status ? status : review_jobs(cli, &v->found, "delete", &ids);
+    if (!status && !v->found.dry_run)
+        status =
+            carry_out(cli, &parked_delete, v, (const void *)ids.data, ids.len / sizeof(uint64_t));
+    buf_fini(&ids);
+    return status;
 }
 
 static int run(struct cli *cli, const struct order *order, const void *values, char **args,
@@ -258,13 +284,14 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
                          order->command);
     if (v->new_keys && !v->from_start)
         return cli_usage(cli, order->command, "--new-keys needs --from-start");
-    if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))
-        return cli_usage(cli, order->command,
-                         "--queue, --kind, --group, --batch, --text, --since and --until can only "
-                         "be used with --all");
+    if (!v->all && search_refuse_with_ids(cli, order->command, v->queue, v->kind, &v->found))
+        return EXIT_USAGE;
     int status = v->all ? 0 : cli_ids(cli, order->command, args, count, &ids);
     status = status ? status : search_check_and_connect(cli, order->command, &v->found);
-    status = status ? status : carry_out(cli, order, v, ids, (size_t)count);
+    if (!status && order == &parked_delete && review_is_needed(cli, &v->found))
+        status = delete_reviewed(cli, v);
+    else if (!status)
+        status = carry_out(cli, order, v, ids, (size_t)count);
     free(ids);
     return status;
 }
@@ -330,7 +357,7 @@ const struct cli_command cmd_parked_retry = {
                "attempt, use muster retry.",
 };
 const struct cli_command cmd_parked_delete = {
-    .rows = retry_rows + 2,
+    .rows = delete_rows,
     .values_size = sizeof(struct parked_values),
     .max_args = -1,
     .run = run_parked_delete,

@@ -17,26 +17,8 @@
 #include "proto/json/json.h"
 
 #define ANSWER_BYTES (32u << 20) /* half of what a broker's answer may have */
-#define ERROR_ROOM   30          /* the least room that WORKER must leave for ERROR */
+#define GATHER_MS    1000        /* a terminal's table gathers rows, so that it has one layout */
 #define FEW_JOBS     8           /* not worth measuring before an order */
-
-static const struct table_column job_columns[] = {
-    {"ID", "id", TABLE_TEXT},
-    {"KIND", "kind", TABLE_TEXT},
-    {"QUEUE", "queue", TABLE_TEXT},
-    {"GROUP", "group_key", TABLE_TEXT},
-    {"STATE", "state", TABLE_TEXT},
-    {"WAITS", "waits_for", TABLE_TEXT},
-    {"PRIO", "priority", TABLE_NUMBER},
-    {"FAILED", "failures", TABLE_NUMBER},
-    {"LOST", "losses", TABLE_NUMBER},
-    {"CREATED", "created_at", TABLE_TEXT},
-    {"WORKER", "last_worker", TABLE_TEXT},
-    {"ARGS", "args_text", TABLE_TEXT},
-    {"ERROR", "error_text", TABLE_TEXT},
-    {"WORKER", "last_worker_piped", TABLE_TEXT}, /* comes last, because scripts count columns */
-    {0},
-};
 
 static const struct table_column attempt_columns[] = {
     {"ATTEMPT", "attempt", TABLE_NUMBER}, {"OUTCOME", "outcome", TABLE_TEXT},
@@ -212,6 +194,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
 void jobs_begin(struct jobs_out *out, const struct cli *cli, bool brief, unsigned wanted)
 {
     *out = (struct jobs_out){.cli = cli, .brief = brief, .wanted = wanted, .page = json_array()};
+    out->flushed_ms = clock_ms();
     if (cli->json)
         (void)putchar('[');
 }
@@ -256,7 +239,7 @@ static void add_to_page(struct jobs_out *out, struct slice entry)
         (void)json_object_set_new(job, "args_text", args_cell(entry));
     struct slice worker = out->shows_worker ? field_job_last_worker(entry) : SLICE_EMPTY;
     if (worker.len)
-        (void)json_object_set_new(job, out->cli->terminal ? "last_worker" : "last_worker_piped",
+        (void)json_object_set_new(job, "last_worker",
                                   json_stringn((const char *)worker.data, worker.len));
     (void)json_array_append_new(out->page, job);
 }
@@ -300,29 +283,6 @@ static void print_brief(const struct jobs_out *out, const json_t *job)
     (void)putchar('\n');
 }
 
-static bool has_room_for_worker(const struct jobs_out *out)
-{
-    struct table_column before_error[TABLE_COLUMNS_MAX];
-    memcpy(before_error, out->columns, sizeof before_error);
-    table_drop_unused(before_error, NULL, (const char *const[]){"error_text", NULL});
-    return table_width(before_error, out->page) + ERROR_ROOM <= table_room(out->cli);
-}
-
-/* GROUP, WAITS and WORKER appear if needed. On a narrow terminal, minor columns make room for the
- * others. */
-static void choose_columns(struct jobs_out *out)
-{
-    static const char *const rare[] = {"group_key", "waits_for", "last_worker", "last_worker_piped",
-                                       NULL};
-    memcpy(out->columns, job_columns, sizeof job_columns);
-    table_drop_unused(out->columns, out->page, rare);
-    table_drop_if_wide(out->cli, out->columns, out->page, "created_at");
-    table_drop_if_wide(out->cli, out->columns, out->page, "priority");
-    table_drop_if_wide(out->cli, out->columns, out->page, "losses");
-    if (out->shows_worker && !has_room_for_worker(out))
-        table_drop_unused(out->columns, NULL, (const char *const[]){"last_worker", NULL});
-}
-
 void jobs_flush(struct jobs_out *out)
 {
     size_t index;
@@ -338,12 +298,9 @@ void jobs_flush(struct jobs_out *out)
         if (out->brief && !out->sum)
             print_brief(out, job);
     }
-    if (!out->widths[0]) /* the first page decides */
-        choose_columns(out);
-    table_squeeze(out->cli, out->columns, out->page, "args_text", ARGS_CELL_WIDTH);
-    table_squeeze(out->cli, out->columns, out->page, "group_key", 16);
     if (!out->brief)
-        table_print_part(out->cli, out->columns, out->page, out->widths);
+        job_table_print(out->cli, &out->table, out->page);
+    out->flushed_ms = clock_ms();
     (void)json_array_clear(out->page);
 }
 
@@ -365,7 +322,8 @@ int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *
         else if (ids)
             jobs_miss(out, ids[i], error);
     }
-    jobs_flush(out);
+    if (out->brief || !out->cli->terminal || clock_ms() - out->flushed_ms >= GATHER_MS)
+        jobs_flush(out);
     return 0;
 }
 

@@ -5,11 +5,12 @@
 #include <jansson.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/term/table.h"
+#include "client/cli/jobs/job_table.h"
 #include "client/lib/question.h"
 #include "client/lib/reply_fields.h"
 
 #define JOBS_ANY_STATE (~0u)
+#define JOBS_OPEN      (1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING)
 
 /* Prints jobs page by page, as a table or a JSON array. */
 struct jobs_out {
@@ -28,8 +29,8 @@ struct jobs_out {
     bool unhappy;      /* some job is parked, cancelled or expired */
     int status;        /* for the first job that was missing or in another state */
     json_t *page;      /* for people: not printed yet */
-    struct table_column columns[TABLE_COLUMNS_MAX];
-    int widths[TABLE_COLUMNS_MAX]; /* of the table so far */
+    uint64_t flushed_ms;
+    struct job_table table;
 };
 
 void jobs_begin(struct jobs_out *out, const struct cli *cli, bool brief, unsigned wanted);

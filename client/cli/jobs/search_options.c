@@ -20,7 +20,7 @@ bool search_has_text_or_time(const struct search_values *v)
 
 bool search_has_filters(const struct search_values *v)
 {
-    return v->group || v->batch || search_has_text_or_time(v);
+    return v->group || v->batch || v->whole_words || search_has_text_or_time(v);
 }
 
 static int check_search_values(const struct cli *cli, const char *command,
@@ -32,10 +32,22 @@ static int check_search_values(const struct cli *cli, const char *command,
         return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, v->batch);
     if (v->text && !v->text[strspn(v->text, " \t\r\n")]) /* A blank text would match every job. */
         return cli_usage(cli, command, "--text must contain at least one word");
+    if (v->whole_words && !v->text)
+        return cli_usage(cli, command, "--whole-words needs --text");
     if (!v->text || client_search_fits(v->text))
         return 0;
     return cli_usage(cli, command, "--text is limited to %d words and %d bytes", TEXT_SEARCH_WORDS,
                      TEXT_SEARCH_BYTES - 1);
+}
+
+int search_refuse_with_ids(const struct cli *cli, const char *command, const char *queue,
+                           const char *kind, const struct search_values *v)
+{
+    if (!queue && !kind && !search_has_filters(v) && !v->dry_run)
+        return 0;
+    return cli_usage(cli, command, "%s can only be used with --all",
+                     v->dry_run ? "--dry-run"
+                                : "--queue, --kind, --group, --batch, --text, --since and --until");
 }
 
 int search_check_and_connect(struct cli *cli, const char *command, const struct search_values *v)
@@ -56,6 +68,7 @@ struct client_search search_to_filter(const struct search_values *v)
     return (struct client_search){.group_key = v->group,
                                   .batch = v->batch,
                                   .text = v->text,
+                                  .whole_words = v->whole_words,
                                   .since_ms = v->since.value,
                                   .until_ms = until_ms};
 }
@@ -118,13 +131,17 @@ int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before)
 }
 
 int search_collect_ids(const struct cli *cli, const struct search_values *v,
-                       struct muster_filter filter, uint64_t before, struct buf *ids)
+                       struct muster_filter filter, unsigned states, uint64_t before,
+                       struct buf *ids)
 {
     const struct client_search search = search_to_filter(v);
     int status = 0;
     filter.limit = LIST_MAX;
-    while (before && !status)
-        status = fetch_id_page(cli, &filter, search, &before, ids);
+    for (enum job_state state = 0; state < JOB_STATE_COUNT; state++) {
+        filter.state = job_state_name(state);
+        for (uint64_t next = before; states & 1u << state && next && !status;)
+            status = fetch_id_page(cli, &filter, search, &next, ids);
+    }
     return status;
 }
 

@@ -9,6 +9,8 @@
 struct search_values {
     const char *group, *batch, *text;
     struct option_number since, until;
+    bool whole_words;
+    bool dry_run, yes; /* of commands with REVIEW_ROWS */
 };
 
 #define SEARCH_ROW(name, kind, argument, help, place)                                              \
@@ -26,6 +28,9 @@ struct search_values {
         SEARCH_ROW("text", OPTION_TEXT, "WORDS",                                                   \
                    "only jobs with all of these words, or fields such as userId:17",               \
                    offsetof(type, member.text)),                                                   \
+        SEARCH_ROW("whole-words", OPTION_FLAG, NULL,                                               \
+                   "with --text: match only whole words, so that 17 does not find 170",            \
+                   offsetof(type, member.whole_words)),                                            \
         SEARCH_ROW("since", OPTION_PAST, "TIME", "only jobs submitted at this time or later",      \
                    offsetof(type, member.since)),                                                  \
         SEARCH_ROW("until", OPTION_PAST, "TIME", "only jobs submitted before this time",           \
@@ -35,6 +40,10 @@ bool search_has_filters(const struct search_values *v);
 /* Whether there are filters that only LIST supports, so that the jobs must be listed before they
  * can be changed. */
 bool search_has_text_or_time(const struct search_values *v);
+/* Reports a usage error if a command that names job IDs has options that belong to --all. Returns
+ * 0 or the exit status. */
+int search_refuse_with_ids(const struct cli *cli, const char *command, const char *queue,
+                           const char *kind, const struct search_values *v);
 /* Checks the values, calls cli_open(), and checks that the batch exists. Returns 0, or the exit
  * status after reporting the error. */
 int search_check_and_connect(struct cli *cli, const char *command, const struct search_values *v);
@@ -46,9 +55,11 @@ struct client_search search_to_filter(const struct search_values *v);
 /* Sets *ret_before to an ID above those of all existing jobs, so that the command spares jobs that
  * are submitted while it runs. It is 0 if there are no jobs. */
 int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before);
-/* Appends the IDs below `before` of the jobs that match. */
+/* Appends the IDs below `before` of the jobs that match and are in one of the `states`
+ * (1 << enum job_state). */
 int search_collect_ids(const struct cli *cli, const struct search_values *v,
-                       struct muster_filter filter, uint64_t before, struct buf *ids);
+                       struct muster_filter filter, unsigned states, uint64_t before,
+                       struct buf *ids);
 /* Calls `on_chunk` with the IDs, as many at a time as a request may have. `on_chunk` returns 0 or
  * the exit status. */
 typedef int search_chunk_fn(void *user, const uint64_t *ids, size_t count);

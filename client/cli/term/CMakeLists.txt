@@ -1,2 +1,2 @@
-# Tables and progress in a terminal.
-target_sources(muster_cli PRIVATE job_progress.c progress.c table.c)
+# Tables, progress and questions in a terminal.
+target_sources(muster_cli PRIVATE job_progress.c progress.c prompt.c table.c)

@@ -14,12 +14,10 @@
 /* the percentage that a run must gain before its time left is estimated */
 #define ESTIMATE_MIN_PERCENT 1.0
 
-/* Returns the age of a time, or 0 if the time is invalid, or in the future by this machine's
- * clock. */
-static uint64_t ms_since(const char *time, uint64_t now_ms)
+uint64_t job_ms_since(const json_t *object, const char *key, uint64_t now_ms)
 {
     uint64_t at_ms;
-    return !time_parse(time, &at_ms) && at_ms < now_ms ? now_ms - at_ms : 0;
+    return !time_parse(json_text(object, key), &at_ms) && at_ms < now_ms ? now_ms - at_ms : 0;
 }
 
 static void format_done_of_total(const json_t *progress, char *text, size_t size)
@@ -66,7 +64,7 @@ static void format_time_left_or_silence(const json_t *job, uint64_t now_ms, char
 {
     char duration[PROGRESS_DURATION_BYTES];
     const json_t *progress = json_object_get(job, "progress");
-    uint64_t silent_ms = ms_since(json_text(progress, "at"), now_ms);
+    uint64_t silent_ms = job_ms_since(progress, "at", now_ms);
     uint64_t left_ms = estimate_ms_left(progress, silent_ms);
     *text = '\0';
     if (strcmp(json_text(job, "state"), "running") != 0)

@@ -275,9 +275,11 @@ json_t *table_cut(const char *text, int width)
     return json_sprintf("%.*s…", (int)bytes_of(text, width > 1 ? width - 1 : 0), text);
 }
 
-/* "month…run", with a fixed width. */
+/* "month…run", with a fixed width. A text that has lost its end already is cut there again. */
 static json_t *cut_middle(const char *text, int width)
 {
+    if (strcmp(text + bytes_of(text, width_of(text) - 1), "…") == 0)
+        return table_cut(text, width);
     int tail = (width - 1) / 2, head = width - 1 - tail;
     size_t from = bytes_of(text, width_of(text) - tail);
     return json_sprintf("%.*s…%s", (int)bytes_of(text, head), text, text + from);
@@ -314,6 +316,29 @@ void table_trim(const struct cli *cli, const struct table_column *columns, const
                 const char *key, int least)
 {
     shorten(cli, columns, array, key, least, table_cut);
+}
+
+static void apply_text_cut(const struct cli *cli, const struct table_column *columns,
+                           const json_t *array, const struct table_cut *cut)
+{
+    if (cut->how != TABLE_DROP)
+        shorten(cli, columns, array, cut->key, cut->least,
+                cut->how == TABLE_TRIM ? table_cut : cut_middle);
+}
+
+/* A copy decides which columns go, so that the texts get back the room that this frees. */
+void table_narrow(const struct cli *cli, struct table_column *columns, const json_t *array,
+                  const struct table_cut *cuts)
+{
+    json_t *copy = json_deep_copy(array);
+    for (const struct table_cut *cut = cuts; cut->key; cut++) {
+        if (cut->how == TABLE_DROP)
+            table_drop_if_wide(cli, columns, copy, cut->key);
+        apply_text_cut(cli, columns, copy, cut);
+    }
+    json_decref(copy);
+    for (const struct table_cut *cut = cuts; cut->key; cut++)
+        apply_text_cut(cli, columns, array, cut);
 }
 
 static void print_titles(const struct cli *cli, const struct layout *l)

@@ -23,6 +23,13 @@ struct table_column {
     enum table_form form;
 };
 
+/* A way to make a table narrower. */
+struct table_cut {
+    const char *key; /* NULL ends the cuts */
+    enum { TABLE_DROP, TABLE_SQUEEZE, TABLE_TRIM } how;
+    int least; /* as for table_squeeze() and table_trim() */
+};
+
 /* Prints a line for each object in the array, with titles first unless it is empty. */
 void table_print(const struct cli *cli, const struct table_column *columns, const json_t *array);
 /* The same for a part of a long table. `widths` keeps the columns' widths, 0 before the first part,
@@ -49,6 +56,9 @@ void table_squeeze(const struct cli *cli, const struct table_column *columns, co
 /* The same, at their end. */
 void table_trim(const struct cli *cli, const struct table_column *columns, const json_t *array,
                 const char *key, int least);
+/* Applies cuts in their order until the table fits the terminal. */
+void table_narrow(const struct cli *cli, struct table_column *columns, const json_t *array,
+                  const struct table_cut *cuts);
 /* The width of the terminal; INT_MAX if the output is not a terminal. */
 int table_room(const struct cli *cli);
 /* The text, or "its beginn…" with this width. */

@@ -165,7 +165,7 @@ class FileLists(Case):
                           '{"to":"' + "y" * 32 + "…"])
         rows = run_in_terminal(self.cluster, 100, "list")[1]
         self.assertLessEqual(max(map(len, rows)), 100)
-        self.assertRegex(rows[2], r" folder/\S*…\S*/last.txt ")
+        self.assertRegex(rows[2], r" folder/\S*…\S*/last.txt$")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,7 @@
-"""Tables of workers and progress fit the terminal's width, and pipes get them uncut."""
+"""Tables of jobs, workers and progress fit the terminal's width, and pipes get them uncut."""
+import itertools
+import json
+
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
@@ -37,6 +40,31 @@ class Widths(Case):
         self.assertIn("HOST", titles[120])
         self.assertIn("JOBS", titles[400])
         self.assertEqual(self.muster("workers").out.splitlines()[0].split(), titles[400])
+
+    def test_jobs(self):
+        kind = "ActionMailer::MailDeliveryJob"
+        self.cluster.start_worker(kinds={kind: "seq -s ' ' 100 >&2; exit 65"}, queues=["mailers"])
+        mail = json.dumps({"arguments": ["OrderMailer", "receipt", "deliver_now", {"args": [17]}]})
+        self.wait_state(self.submit(kind, mail, "--queue=mailers", "--group=" + "g" * 50), "parked")
+        for width, words in itertools.product((60, 80, 120), (["list"], ["parked", "list"])):
+            title, *rows = run_in_terminal(self.cluster, width, *words)[1]
+            self.assertLessEqual(max(map(len, rows)), width, "\n".join(rows))
+            self.assertRegex(rows[-1][:title.index("AGE") + 3], r" \d+[sm]$")
+            if width >= 80:
+                self.assertIn("exit_65: 1 2 3", rows[-1])
+            if width >= 80 and words == ["list"]:
+                self.assertRegex(rows[0], r" running .* \d+[sm] on import-host-\d$")
+        piped = "ID KIND QUEUE GROUP STATE PRIO FAILED LOST CREATED ARGS ERROR".split()
+        self.assertEqual(self.muster("list").out.splitlines()[0].split(), piped)
+        self.assertEqual(self.muster("parked", "list").out.splitlines()[0].split(),
+                         [*piped, "WORKER"])
+
+    def test_later_pages_of_jobs_fit_too(self):
+        jobs = [{"kind": "a"}] * 1200 + [{"kind": "b" * 64}]
+        self.muster("submit", "--file=-", stdin="\n".join(map(json.dumps, jobs)))
+        lines = run_in_terminal(self.cluster, 80, "list", "--limit=2000")[1]
+        self.assertGreater(len(lines), 1213)
+        self.assertLessEqual(max(map(len, lines)), 80)
 
     def test_brokers(self):
         """The commit is still shown when a long endpoint makes the table too wide."""

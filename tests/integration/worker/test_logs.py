@@ -64,7 +64,7 @@ class Followed(Logs):
         self.assertEqual(second.out(), first.out())
         self.assertEqual((first.log(), second.log()), ("", ""))
         self.assertEqual(self.muster("logs", job).out, first.out())
-        self.assertEqual(self.muster("logs", job, "--follow").out, first.out())
+        self.assertEqual(self.muster("logs", job, "-f").out, first.out())
         [attempt] = self.show(job)["attempts"]
         self.assertEqual(self.json("logs", job), {
             "id": job, "state": "completed", "attempt": 1, "outcome": "completed", "missed": 0,

@@ -1,0 +1,66 @@
+/* review.c: prints the count and samples of the jobs that a search has found, and asks. */
+#include "client/cli/jobs/review.h"
+
+#include "client/cli/jobs/args_cell.h"
+#include "client/cli/jobs/jobs.h"
+#include "client/cli/term/prompt.h"
+#include "proto/base/compare.h"
+
+#define SAMPLES 5
+
+bool review_is_needed(const struct cli *cli, const struct search_values *v)
+{
+    return v->dry_run || (v->text && !v->yes && prompt_is_command_typed(cli));
+}
+
+/* The samples are spread over all matches, since neighbours tend to be alike. */
+static int print_samples(const struct cli *cli, const struct buf *ids, size_t count)
+{
+    uint64_t samples[SAMPLES];
+    size_t shown = (size_t)min_u64(count, SAMPLES);
+    for (size_t i = 0; i < shown; i++)
+        samples[i] = ((const uint64_t *)(const void *)ids->data)[i * count / shown];
+    muster_reply_t *reply;
+    struct jobs_out out;
+    struct ask a = ask_get(samples, shown);
+    ask_preview(&a, ARGS_CELL_PREVIEW);
+    int error = question_ask(cli->client, &a, cli_timeout_ms(cli), &reply);
+    jobs_begin(&out, cli, false, JOBS_ANY_STATE);
+    int status = error ? cli_reply_error(cli, error, reply, "") : jobs_add(&out, reply, NULL, 0);
+    (void)jobs_end(&out);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+static int report_dry_run(const struct cli *cli, const struct search_values *v, const char *verb,
+                          const struct buf *ids, size_t count)
+{
+    int status = count && !cli->json ? print_samples(cli, ids, count) : 0;
+    if (cli->json)
+        printf("{\"matching\":%zu}\n", count);
+    else
+        printf("would %s %zu job%s\n", verb, count, count == 1 ? "" : "s");
+    return status ? status : search_fail_if_broker_absent(cli, v);
+}
+
+int review_jobs(const struct cli *cli, const struct search_values *v, const char *verb,
+                const struct buf *ids)
+{
+    char question[96];
+    size_t count = ids->len / sizeof(uint64_t);
+    if (v->dry_run)
+        return report_dry_run(cli, v, verb, ids, count);
+    if (count <= 1)
+        return 0;
+    int status = print_samples(cli, ids, count);
+    if (status)
+        return status;
+    if (!v->whole_words)
+        cli_note(cli, "--text also matches inside longer words; --whole-words prevents that");
+    (void)snprintf(question, sizeof question, "Really %s %zu jobs? This cannot be undone.", verb,
+                   count);
+    if (prompt_confirm(cli, question))
+        return 0;
+    return cli_error_code(cli, EXIT_REFUSED, "declined",
+                          "no jobs were changed; to %s them, answer y or add --yes", verb);
+}
