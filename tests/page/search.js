@@ -28,6 +28,14 @@ async function delayOlderPage(page, replaceList) {
 }
 
 const CASES = {
+    async numbers(page) {
+        await search(page, "471", "1 job with 471");
+        await page.getByRole("link", { name: "Look inside longer words, too" }).click();
+        await heading(page, "2 jobs with 471").waitFor();
+        await search(page, "471 kind:none", "1 none job with 471");
+        await search(page, "471 customer", "2 jobs with 471 and customer");
+    },
+
     async words(page) {
         for (const [text, title] of [
             ["token expired", "1 job with token and expired"],

@@ -23,24 +23,35 @@ export class Problem extends Error {
   }
 }
 
-/** A JSON reviver that keeps the digits of integers that JavaScript would round.
- * @param {string} _ @param {any} value @param {{source?: string}} [context] */
-function reviveBigInteger(_, value, context) {
-  const rounded = Number.isInteger(value) && !Number.isSafeInteger(value);
-  const raw = /** @type {any} */ (JSON).rawJSON;
-  return rounded && raw && context?.source ? raw(context.source) : value;
-}
+/** Returns a JSON reviver that keeps the digits of the whole numbers that `keeps` selects.
+ * @param {(value: number, source: string) => boolean} keeps
+ * @returns {(key: string, value: any, context?: {source?: string}) => any} */
+const keepDigits = (keeps) => (_, value, context) => {
+  const source = Number.isInteger(value) && context?.source;
+  return (source && keeps(value, source) && /** @type {any} */ (JSON).rawJSON?.(source)) || value;
+};
 
-/** Parses JSON without rounding big integers. The reviver is slow, and rarely needed.
- * @param {string} text */
-export const parseJson = (text) =>
-  JSON.parse(text, /(^|[:,[])\s*-?(\d{16}|[\d.]+e)/i.test(text) ? reviveBigInteger : undefined);
+const keepBigIntegers = keepDigits((value) => !Number.isSafeInteger(value));
+/** 20.0 must also stay a float, since Ruby and Python calculate differently with 20. */
+const keepAllNumbers = keepDigits(
+  (value, source) => !Number.isSafeInteger(value) || /[.e]/i.test(source),
+);
+
+/** Parses JSON without rounding big integers. The args of a single job keep their floats too, since
+ * they may be copied. A reviver is slow, and rarely needed. @param {string} text */
+export function parseJson(text) {
+  const mayRound = /(^|[:,[])\s*-?(\d{16}|[\d.]+e)/i.test(text);
+  const value = JSON.parse(text, mayRound ? keepBigIntegers : undefined);
+  if (value?.args !== undefined && /\d\.0\b/.test(text))
+    value.args = JSON.parse(text, keepAllNumbers).args;
+  return value;
+}
 
 /** Parses JSON that the user has typed.
  * @param {string} text @param {string} subject begins the error: "The value is" */
 export function parseUserJson(text, subject) {
   try {
-    return parseJson(text);
+    return JSON.parse(text, keepAllNumbers);
   } catch (error) {
     throw new Error(`${subject} not valid JSON: ${error instanceof Error ? error.message : error}`);
   }

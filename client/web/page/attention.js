@@ -485,6 +485,13 @@ function scheduleProblemItems(schedules) {
 
 // ---- failed jobs ----
 
+/** A code with a capital is an error's class, without which a message such as 'FR' says nothing.
+ * @param {import("./groups.js").Group} group */
+function describeError({ code, message }) {
+  if (!message) return code;
+  return /[A-Z]/.test(code) && !message.includes(code) ? `${code}: ${message}` : message;
+}
+
 /** @param {import("./groups.js").Group} group @returns {Item} */
 function errorGroupItem(group) {
   const { count, failing } = group;
@@ -492,7 +499,7 @@ function errorGroupItem(group) {
   const item = {
     key: `group ${group.key}`,
     since: group.first,
-    text: group.message || group.code,
+    text: describeError(group),
     to: count === 1 ? viewUrl("job", { id: group.ids[0] }) : viewUrl("errors"),
     group,
   };

@@ -74,6 +74,12 @@ const OrderRow = ({ order }) => html`
     <td class="fill"><${OrderTarget} ...${order} /></td>
   </tr>`;
 
+const NotCovered = () => html`
+  <p><small>
+    This log covers only actions on this page and through its HTTP API. Commands such as${" "}
+    <code>muster cancel</code>, and those sent to another muster web, are in the broker's log.
+  </small></p>`;
+
 export function AuditLogPage() {
   const { data: all, error } = useGet("orders", { limit: 500 }, 2000);
   if (!all) return html`<${LoadingOrError} title="Audit log" error=${error} />`;
@@ -83,7 +89,8 @@ export function AuditLogPage() {
     return html`
       <${PageHeading} title="No actions yet" tab="Audit log" />
       <p>Retries, cancellations, pauses and other actions are listed here, along with who
-        performed them.</p>`;
+        performed them.</p>
+      <${NotCovered} />`;
   return html`
     <${PageHeading} title="Audit log">
       <small>since muster web started; older actions are in its log</small>
@@ -93,5 +100,6 @@ export function AuditLogPage() {
         <tr><th>Time</th><th>Who</th><th>Action</th><th>Target</th></tr>
       </thead>
       <tbody>${data.map((order) => html`<${OrderRow} order=${order} />`)}</tbody>
-    </table>`;
+    </table>
+    <${NotCovered} />`;
 }

@@ -1,7 +1,8 @@
 // The list of batches, each with its progress bar and the time that it still needs.
 
 import { apiPath, get } from "./api.js";
-import { FilterField, LoadingOrError, NumberCell, PageHeading, html } from "./parts.js";
+import { FilterField } from "./fields.js";
+import { LoadingOrError, NumberCell, PageHeading, html } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
 import { useCachedRead, useGet } from "./store.js";
 import { brokerNow, durationParts, formatCount, formatTime, pluralize } from "./text.js";

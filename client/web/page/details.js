@@ -2,7 +2,7 @@
 // first.
 
 import { bullMqMeta, openEnvelope } from "./envelope.js";
-import { escapeControls, html, toOneLine } from "./parts.js";
+import { escapeControls, html, shownEntries, toOneLine } from "./parts.js";
 import { summarizeValue, valueOrStart } from "./preview.js";
 import { formatProgress } from "./text.js";
 
@@ -22,7 +22,7 @@ function flattenFields(value, name) {
     return [{ name, text: JSON.stringify(value) }];
   const parent = { name, text: "" };
   if (Array.isArray(value)) return [parent, ...value.flatMap((one) => flattenFields(one, name))];
-  return [parent, ...Object.entries(value).flatMap(([key, one]) => flattenFields(one, key))];
+  return [parent, ...shownEntries(value).flatMap(([key, one]) => flattenFields(one, key))];
 }
 
 /** Whether a search word of the form NAME:VALUE matches this field, by the same rule as in the

@@ -1,7 +1,7 @@
 // A job of another library has its arguments in an envelope, next to that library's own fields:
-// {"args": [...], "sidekiq": {...}} or {"args": [...], "kwargs": {...}, "celery": {...}}. The page
-// shows and edits the arguments. A job of BullMQ has plain args, and its name and options in its
-// meta: {"bullmq": NAME, "opts": {...}, "at": MS}.
+// {"args": [...], "sidekiq": {...}}, {"args": [...], "kwargs": {...}, "celery": {...}}, or Active
+// Job's {"arguments": [...], "locale": ...}. The page shows and edits the arguments. A BullMQ job
+// has plain args, and its name and options in its meta: {"bullmq": NAME, "opts": {...}, "at": MS}.
 
 import { parseJson } from "./api.js";
 import { toOneLine } from "./parts.js";
@@ -13,6 +13,8 @@ import { brokerNow } from "./text.js";
 /** Fields that belong to one job, so that a copy must not have them. */
 const SIDEKIQ_OWN = /^(jid|created_at|enqueued_at|retry_count|failed_at|retried_at|error_.*)$/;
 const CELERY_OWN = /^((root_|parent_)?id|group(_index)?|eta|expires|retries)$/;
+const ACTIVE_JOB_OWN =
+  /^(job_id|(enqueued|scheduled)_at|(exception_)?executions|continuation|resumptions|_sentry)$/;
 
 /** @param {any} value */
 const isObject = (value) => value?.constructor === Object;
@@ -24,17 +26,40 @@ const isEmpty = (value) => Object.keys(value ?? {}).length === 0;
 const without = (fields, keys) =>
   Object.fromEntries(Object.entries(fields).filter(([key]) => !keys.test(key)));
 
+/** @param {unknown} edited @param {string} job such as "a Sidekiq job" */
+function requireArray(edited, job) {
+  if (Array.isArray(edited)) return edited;
+  throw new Error(`The args of ${job} must be an array, or [] for none`);
+}
+
 /** @param {any} stored @returns {Envelope} */
 const openSidekiq = ({ args, sidekiq }) => ({
   library: "Sidekiq",
   args,
   fields: sidekiq,
-  copyWith(edited) {
-    if (!Array.isArray(edited))
-      throw new Error("The args of a Sidekiq job must be an array, or [] for none");
-    return { args: edited, sidekiq: without(sidekiq, SIDEKIQ_OWN) };
-  },
+  copyWith: (edited) => ({
+    args: requireArray(edited, "a Sidekiq job"),
+    sidekiq: without(sidekiq, SIDEKIQ_OWN),
+  }),
 });
+
+/** @param {any} stored @returns {Envelope} */
+const openActiveJob = ({ arguments: args, ...fields }) => ({
+  library: "Active Job",
+  args,
+  fields,
+  copyWith: (edited) => ({
+    arguments: requireArray(edited, "a Rails job"),
+    ...without(fields, ACTIVE_JOB_OWN),
+  }),
+});
+
+/** The kind is a Ruby class. A copy has no job_id, and the start of large args may have only the
+ * arguments. @param {{kind: string}} job @param {any} stored */
+export const isActiveJob = ({ kind }, stored) =>
+  /^[A-Z][\w:]*$/.test(kind) &&
+  Array.isArray(stored?.arguments) &&
+  ("job_id" in stored || "locale" in stored || Object.keys(stored).length === 1);
 
 /** Celery's own text for the arguments is shown if the body is not JSON, or if the application has
  * chosen that text to hide secrets. A copy drops the chain or chord, unless the body is opaque.
@@ -84,6 +109,7 @@ export function openEnvelope(job) {
   if (bullMq)
     return { library: "BullMQ", args: stored, fields: bullMq.opts ?? {}, copyWith: (all) => all };
   if (isObject(stored?.celery?.headers)) return openCelery(stored);
+  if (isActiveJob(job, stored)) return openActiveJob(stored);
   const isSidekiq =
     Array.isArray(stored?.args) && isObject(stored.sidekiq) && Object.keys(stored).length === 2;
   return isSidekiq ? openSidekiq(stored) : null;
@@ -92,11 +118,20 @@ export function openEnvelope(job) {
 /** Its failure handler runs only after a cancel. @param {Job} job */
 export const isCeleryTask = (job) => job.on_failure === "celery.cancelled";
 
-/** The kind of a job of BullMQ is only the name of its queue. Its own name may be any text, so it
- * is cut to what fits a column.
- * @param {{kind: string, meta?: string | null}} job */
+/** Returns "OrderMailer#receipt" for a mail of Rails, whose arguments begin with these names.
+ * @param {Partial<Job>} job */
+export function mailName(job) {
+  const stored = /** @type {any} */ (job.args ?? job.cut?.args?.start);
+  const list = stored?.arguments ?? stored?.args;
+  const isMail = Array.isArray(list) && ["deliver_now", "deliver_now!"].includes(list[2]);
+  return isMail ? `${toOneLine(list[0])}#${toOneLine(list[1])}` : undefined;
+}
+
+/** All mails of Rails have one kind, and that of a job of BullMQ is only the name of its queue.
+ * Their own names may be any text, so they are cut to what fits a column.
+ * @param {Partial<Job> & {kind: string}} job */
 export function shownName(job) {
-  const name = bullMqMeta(job)?.bullmq.trim();
+  const name = bullMqMeta(job)?.bullmq.trim() ?? mailName(job);
   if (!name) return job.kind;
   return toOneLine(name.replace(/^(.{40}).+/su, "$1…"));
 }

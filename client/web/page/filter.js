@@ -19,7 +19,8 @@ const KEYS = /** @type {const} */ ([
 const TERMS = /group:"(?:[^"\\]|\\.)*"|["“][^"”]*["”](?!\S)|\S+/g;
 const OUTER_QUOTES = /^["“”]+|["“”]+$/g;
 
-/** @typedef {Partial<Record<KEYS[number], string>> & {words: string[]}} Filter */
+/** `partial`: a number was in quotes, so it may also be part of a longer word.
+ * @typedef {Partial<Record<KEYS[number], string>> & {words: string[], partial?: boolean}} Filter */
 
 /** @param {string} value */
 function unquote(value) {
@@ -39,6 +40,9 @@ function quoteIfNeeded(value = "") {
 
 /** @param {string} term */
 const isState = (term) => STATES.includes(term) || term === "failed";
+
+/** @param {string} word */
+const isNumber = (word) => /^\d+$/.test(word);
 
 /** @param {string} term */
 const keyOf = (term) =>
@@ -66,15 +70,23 @@ export function parseFilter(text) {
     if (key) filter[key] = unquote(term.slice(key.length + 1));
     else if (mayBeState && isState(term)) filter.state = term;
     else filter.words.push(...splitIntoWords(term));
+    if (/^["“][\d ]+["”]$/.test(term)) filter.partial = true;
   }
   return filter;
 }
+
+/** Numbers alone are taken for IDs, such as a customer's, which must match as a whole.
+ * @param {Filter} filter */
+export const wantsWholeWords = ({ words, partial }) =>
+  !partial && words.length > 0 && words.every(isNumber);
 
 /** @param {Filter} filter */
 export const formatFilter = (filter) =>
   [
     ...KEYS.filter((key) => filter[key]).map((key) => `${key}:${quoteIfNeeded(filter[key])}`),
-    ...filter.words.map((word) => (keyOf(word) || isState(word) ? `"${word}"` : word)),
+    ...filter.words.map((word) =>
+      keyOf(word) || isState(word) || (filter.partial && isNumber(word)) ? `"${word}"` : word,
+    ),
   ].join(" ");
 
 /** Turns group and batch into words, which are also found in args and errors.

@@ -17,10 +17,11 @@ export function isHeldByLimits(queue) {
 /** How fast a queue grows, in jobs a second: the last minute's rate or the current one, whichever
  * is smaller, or the current one if their signs differ. @param {Queue} queue */
 export function growthPerSecond(queue) {
-  const present = queue.submitted_per_s - queue.completed_per_s;
+  const present = queue.submitted_per_s - queue.completed_per_s - (queue.parked_per_s ?? 0);
   const minute =
     (queue.submitted_per_s_1m ?? queue.submitted_per_s) -
-    (queue.completed_per_s_1m ?? queue.completed_per_s);
+    (queue.completed_per_s_1m ?? queue.completed_per_s) -
+    (queue.parked_per_s_1m ?? 0);
   if (Math.sign(minute) !== Math.sign(present)) return present;
   return Math.abs(minute) < Math.abs(present) ? minute : present;
 }

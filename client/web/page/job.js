@@ -21,7 +21,7 @@ import {
   toOneLine,
 } from "./parts.js";
 import { useJobOrderTexts } from "./audit.js";
-import { hasEnvelope } from "./preview.js";
+import { hasOwnBackoff } from "./preview.js";
 import { currentRoute, navigate, viewUrl } from "./router.js";
 import { SignalForm, sendSignal } from "./signal.js";
 import { StepsTable } from "./steps.js";
@@ -53,6 +53,7 @@ import { useMemo, useState } from "./vendor/hooks.js";
 
 const SOON_MS = 300000; // a time this near is shown with seconds
 const PAST = 50; // completed jobs read for the usual duration
+const NAME_BYTES = 256; // the start of the args that names a mail
 const REFRESH_MS = 1000;
 const SLOW_REFRESH_MS = 30000; // for a job that has ended, or is expensive to read
 const POLL_BYTES = 1 << 20; // of values; an older broker ignores `preview` and sends them all
@@ -67,7 +68,7 @@ const isEndedOrParked = (job) => hasEnded(job) || job.state === "parked";
 const isWaiting = (job) => !isEndedOrParked(job) && job.state !== "running";
 
 /** Whether the reader probably wants to know why the last attempt did not complete. That includes
- * a snooze, which is how Rails' retry_on retries an error. @param {Job} job */
+ * a snooze, which is how older gems report Rails' retry_on. @param {Job} job */
 function beginsWithLog(job) {
   if (job.state === "completed" || stepWaitState(job)) return false;
   if (job.state === "parked" || job.failures > 0) return true;
@@ -105,7 +106,7 @@ function estimatePace(progress) {
  * and name, or null if there are too few. @param {Job} like */
 async function readUsualDuration(like) {
   const { jobs } = /** @type {Jobs} */ (
-    await get("jobs", { kind: like.kind, state: "completed", limit: PAST })
+    await get("jobs", { kind: like.kind, state: "completed", limit: PAST, preview: NAME_BYTES })
   );
   const took = jobs
     .filter((job) => shownName(job) === shownName(like))
@@ -376,7 +377,7 @@ function failureFacts(job) {
   );
   return [
     ["Failures", commaList(`${formatCount(job.failures)}${ofMaxAttempts(job)}`, losses)],
-    ["Backoff", !hasEnvelope(job) && job.backoff], // the other library sets each delay
+    ["Backoff", !hasOwnBackoff(job) && job.backoff],
     ["If it fails", commaList(!isCeleryTask(job) && handler, job.discard_failed && "is discarded")],
     ["If cancelled", job.handle_cancelled && handler && `${handler}, as it does on expiry`],
     ["Timeout", !bullMqMeta(job) && timeouts],

@@ -4,7 +4,12 @@
 import { post } from "./api.js";
 import { HighlightedText, JobDetailsCell } from "./details.js";
 import { shownName } from "./envelope.js";
-import { formatCorrectedFilter, formatFilter, formatWidenedFilter } from "./filter.js";
+import {
+  formatCorrectedFilter,
+  formatFilter,
+  formatWidenedFilter,
+  wantsWholeWords,
+} from "./filter.js";
 import { STATES } from "./find.js";
 import { NewJobForm } from "./new.js";
 import { DONE, applyJobAction } from "./orders.js";
@@ -403,10 +408,12 @@ function SearchSuggestions({ filter, page }) {
   const typed = formatFilter(filter);
   const meant = page.jobs.length ? typed : formatCorrectedFilter(filter);
   const wider = formatWidenedFilter(filter);
+  const partial = formatFilter({ ...filter, partial: true });
   const canWiden = wider !== typed && !/\s/.test(filter.group ?? "");
   /** @param {string} q @param {string} label */
   const link = (q, label) => html`<a href=${viewUrl("jobs", { q })}>${label}</a>`;
   return html`
+    ${wantsWholeWords(filter) && html`<p>${link(partial, "Look inside longer words, too")}</p>`}
     ${canWiden && html`<p>${link(wider, "Look in args and errors, too")}</p>`}
     ${meant !== typed && html`<p>Did you mean ${link(meant, meant)}?</p>`}`;
 }

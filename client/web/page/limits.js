@@ -1,12 +1,12 @@
 // Shows and edits the limits that apply to a queue, and lists its groups.
 
 import { apiPath, callApi } from "./api.js";
+import { TextField } from "./fields.js";
 import { formatFilter } from "./filter.js";
 import {
   ActionButton,
   ChoiceButtons,
   NumberCell,
-  TextField,
   closeOnEscape,
   escapeControls,
   html,

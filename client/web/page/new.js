@@ -2,7 +2,8 @@
 
 import { parseArgs } from "./again.js";
 import { post } from "./api.js";
-import { ActionButton, TextField, closeOnEscape, html } from "./parts.js";
+import { TextField } from "./fields.js";
+import { ActionButton, closeOnEscape, html } from "./parts.js";
 import { navigate, viewUrl } from "./router.js";
 import { kinds, useGet } from "./store.js";
 import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";

@@ -1,6 +1,5 @@
 // Small parts that all views share.
 
-import { navigate, viewUrl } from "./router.js";
 import { databaseOutageText, hasRole, refreshAll, useStore } from "./store.js";
 import { capitalize, durationParts, formatCount } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
@@ -182,36 +181,12 @@ export function ChoiceButtons({ label, words, value, set }) {
   return html`<div role="group" aria-label=${label}>${buttons}</div>`;
 }
 
-/** @param {{name: string, label: string, value: string, set: (value: string) => void,
- *          words?: string[], hint?: string, at?: any}} $ */
-export const TextField = ({ name, label, value, set, words = [], hint, at }) => html`
-  <label>
-    <small>${label}</small>
-    <input name=${name} list="known-${name}" value=${value} placeholder=${hint} ref=${at}
-      autocomplete="off" spellcheck="false"
-      onInput=${(/** @type {any} */ event) => set(event.target.value)} />
-    <datalist id="known-${name}">${words.map((word) => html`<option value=${word} />`)}</datalist>
-  </label>`;
-
 /** A definition list, without the rows that have no value. @param {{rows: [string, any][]}} $ */
 export function DefinitionList({ rows }) {
   const items = rows
     .filter(([, value]) => value)
     .map(([name, value]) => html`<dt>${name}</dt><dd dir="auto">${value}</dd>`);
   return html`<dl>${items}</dl>`;
-}
-
-/** A filter field whose text goes into the URL, along with the parameters in `keep`.
- * @param {{view: string, value: string, by: string, keep?: Record<string, string>}} $ */
-export function FilterField({ view, value, by, keep }) {
-  const onSubmit = (/** @type {Event} */ event) => event.preventDefault();
-  const onInput = (/** @type {any} */ event) =>
-    navigate(viewUrl(view, { q: event.target.value, ...keep }), true);
-  return html`
-    <form class="ask" role="search" onSubmit=${onSubmit}>
-      <input type="search" value=${value} aria-label="Filter" placeholder="Filter by ${by}"
-        onInput=${onInput} />
-    </form>`;
 }
 
 // ---- what users wrote ----
@@ -228,12 +203,16 @@ export const escapeControls = (text) =>
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
 
+/** The entries of an object, without Active Job's notes on Ruby's types. @param {object} value */
+export const shownEntries = (value) =>
+  Object.entries(value).filter(([key]) => !/^_aj_(?!globalid)/.test(key));
+
 /** Summarizes any value in one line. @param {unknown} value @returns {string} */
 export function toOneLine(value) {
   if (value === null || value === undefined) return "";
   if (Array.isArray(value)) return value.slice(0, 20).map(toOneLine).filter(Boolean).join(", ");
   if (typeof value === "object" && !("rawJSON" in value))
-    return Object.entries(value)
+    return shownEntries(value)
       .slice(0, 20)
       .map(([key, one]) => (typeof one === "string" ? toOneLine(one) : `${key} ${toOneLine(one)}`))
       .join(", ");

@@ -3,7 +3,9 @@
 
 import { apiPath, get } from "./api.js";
 import {
+  isActiveJob,
   isCeleryTask,
+  mailName,
   openEnvelope,
   shownArgs,
   shownCheckpoint,
@@ -28,9 +30,11 @@ export function formatSize(bytes) {
 const startsEnvelope = (start) =>
   Array.isArray(start?.args) && Object.keys(start).every((key) => /^(args|sidekiq)$/.test(key));
 
-/** Whether this is a job of another library, even if its args were cut. @param {Job} job */
-export const hasEnvelope = (job) =>
-  openEnvelope(job) !== null || isCeleryTask(job) || startsEnvelope(job.cut?.args?.start);
+/** Whether another library sets the delay of each retry. Works even if the args were cut.
+ * @param {Job} job */
+export const hasOwnBackoff = (job) =>
+  !isActiveJob(job, job.args) &&
+  (openEnvelope(job) !== null || isCeleryTask(job) || startsEnvelope(job.cut?.args?.start));
 
 /** The field that says whether a Celery task's arguments are secret may have been cut off, so
  * only Celery's own description of them is safe to show. @param {any} start */
@@ -42,6 +46,7 @@ function describeCeleryArgs(start) {
 /** @param {Job} job @param {any} start */
 function startOfArgs(job, start) {
   if (isCeleryTask(job) || start?.celery) return describeCeleryArgs(start);
+  if (isActiveJob(job, start)) return start.arguments;
   return startsEnvelope(start) ? start.args : start;
 }
 
@@ -57,7 +62,9 @@ export function valueOrStart(job, name) {
 /** Summarizes a value in one line, with its size if it was cut.
  * @param {Job} job @param {ValueName} name */
 export function summarizeValue(job, name) {
-  const text = toOneLine(valueOrStart(job, name));
+  const value = valueOrStart(job, name);
+  const isMail = name === "args" && Array.isArray(value) && mailName(job);
+  const text = toOneLine(isMail ? value.slice(3) : value); // the rest is in its name
   const cut = job.cut?.[name];
   if (!cut) return text;
   const size = formatSize(cut.bytes);

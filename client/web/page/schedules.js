@@ -15,10 +15,10 @@ import {
   summarizeDay,
 } from "./calendar.js";
 import { shownName } from "./envelope.js";
+import { FilterField } from "./fields.js";
 import {
   ActionButton,
   CopyableCommand,
-  FilterField,
   LoadingOrError,
   PageHeading,
   escapeControls,

@@ -3,7 +3,7 @@
 // are enough jobs or no more, or the user stops it.
 
 import { Problem, get } from "./api.js";
-import { parseFilter } from "./filter.js";
+import { parseFilter, wantsWholeWords } from "./filter.js";
 import { TABLE_PREVIEW } from "./preview.js";
 import { came } from "./router.js";
 import { kinds, useCachedRead } from "./store.js";
@@ -73,12 +73,22 @@ function dropOlderJobs(page, since) {
   return { ...page, jobs };
 }
 
+/** An older broker knows only partial matches.
+ * @param {object} params @param {boolean} whole @returns {Promise<Jobs>} */
+const getJobs = (params, whole) =>
+  get("jobs", { ...params, whole_words: whole || null }).catch((error) => {
+    if (whole && error.code === "unknown_type") return getJobs(params, false);
+    throw error;
+  });
+
 /** Reads one page of jobs. The broker counts blocked jobs as scheduled, so these two states are
  * told apart here. @param {Filter} filter @param {string | null} [before] */
-async function readJobsPage({ words, since, until, ended, group, state, ...filter }, before) {
+async function readJobsPage(
+  { words, partial, since, until, ended, group, state, ...filter },
+  before,
+) {
   const submittedSince = parseTime(since);
-  /** @type {Jobs} */
-  let page = await get("jobs", {
+  const params = {
     ...filter,
     text: words.join(" "),
     ended: ended && "true",
@@ -89,7 +99,8 @@ async function readJobsPage({ words, since, until, ended, group, state, ...filte
     before,
     limit: PAGE,
     preview: TABLE_PREVIEW,
-  });
+  };
+  let page = await getJobs(params, wantsWholeWords({ words, partial }));
   // The API has only one `since`, and `ended` has taken it.
   if (ended && submittedSince) page = dropOlderJobs(page, submittedSince);
   for (const { kind } of page.jobs) kinds.add(kind);

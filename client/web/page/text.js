@@ -191,7 +191,7 @@ export function makeTimeAxis(ms, last = brokerNow(), least = MINUTE) {
 export const describeVersion = ({ version, commit }) =>
   commit ? `${version} (${commit})` : (version ?? "");
 
-/** Returns " of 25", or "" for the maximum, which means that the application decides.
+/** Returns " of 25", or "" if the application decides how often to retry.
  * @param {Job} job */
-export const ofMaxAttempts = (job) =>
-  job.max_attempts < 1e6 ? ` of ${formatCount(job.max_attempts)}` : "";
+export const ofMaxAttempts = ({ max_attempts: max, failures, failures_uncounted }) =>
+  max < 1e6 && failures <= max && !failures_uncounted ? ` of ${formatCount(max)}` : "";

@@ -72,6 +72,7 @@ interface Job {
   retain_for?: string | null;
   expires_at: string | null;
   failures: number;
+  failures_uncounted?: true;
   losses: number;
   result: unknown;
   error: { code: string; message: string | null } | null;
@@ -154,6 +155,8 @@ interface Queue {
   submitted_per_s: number;
   completed_per_s: number;
   failed_per_s: number;
+  parked_per_s?: number;
+  parked_per_s_1m?: number;
   submitted_per_s_1m?: number;
   completed_per_s_1m?: number;
   wait_ms: Times | null;

@@ -3,11 +3,11 @@
 
 import { apiPath, get, post } from "./api.js";
 import { shownName } from "./envelope.js";
+import { FilterField } from "./fields.js";
 import { canRun } from "./kinds.js";
 import {
   ActionButton,
   CopyableCommand,
-  FilterField,
   LoadingOrError,
   PageHeading,
   escapeControls,

@@ -66,6 +66,9 @@ class Text(unittest.TestCase):
                                       capture_output=True, text=True, timeout=60, check=False)
                 self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_forecast(self):
+        subprocess.run(["node", PAGE / "forecast.js"], timeout=60, check=True)
+
 
 @unittest.skipUnless(shutil.which("node"), "node is not installed")
 @unittest.skipUnless((PAGE / "node_modules/playwright-core").exists(),
@@ -98,6 +101,24 @@ class Browser(WebCase):
         self.run_browser_script("sidekiq.js", *jobs)
         copies = [job["args"] for job in self.get("/v1/jobs")["jobs"] if job["id"] not in jobs]
         self.assertEqual(copies, [{"args": ["bob"], "sidekiq": kept}])
+
+    def test_rails_mail(self):
+        kind = "ActionMailer::MailDeliveryJob"
+        keywords = {"amount": 20.0, "count": 2, "currency": "EURO",
+                    "_aj_ruby2_keywords": ["amount", "count", "currency"]}
+        mail = ["OrderMailer", "receipt", "deliver_now",
+                {"args": [{"_aj_globalid": "gid://shop/Order/17"}, keywords]}]
+        own = {"job_id": "b4a5", "enqueued_at": "2027-01-05T08:00:00Z", "executions": 2}
+        job = self.submit(kind, json.dumps({"arguments": mail, **own, "locale": "de"}))
+        answer = json.dumps({"id": job, "park": {"code": "KeyError", "message": "'FR'"}})
+        worker = self.cluster.start_worker(f'--serve={kind}=read job; echo "$ANSWER"; cat',
+                                           name="rails", environment={"ANSWER": answer})
+        self.wait_state(job, "parked")
+        worker.stop()
+        self.run_browser_script("active_job.js", job)
+        [copy] = [one["args"] for one in self.get("/v1/jobs")["jobs"] if one["id"] != job]
+        keywords["currency"] = "EUR"
+        self.assertEqual(json.dumps(copy), json.dumps({"arguments": mail, "locale": "de"}))
 
     def test_celery_task(self):
         headers = {"task": "shop.mail", "id": "b4a5", "retries": 1, "argsrepr": "('secret',)"}

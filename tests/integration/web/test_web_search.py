@@ -14,6 +14,11 @@ class Search(PageCase):
         self.wait_state(self.submit("sync", '{"userId": 17}'), "parked")
         self.run_browser_script("search.js", "words")
 
+    def test_numbers(self) -> None:
+        for customer in 471, 4711:
+            self.submit("none", f'{{"customer": {customer}}}')
+        self.run_browser_script("search.js", "numbers")
+
     def test_since_with_ended(self) -> None:
         """The older jobs end last, and fill more than a page."""
         self.submit_scheduled_jobs()
