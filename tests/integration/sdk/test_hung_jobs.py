@@ -87,7 +87,7 @@ class Libraries(Case):
         said = self.await_report(job)
         self.assertNotIn("ok", said)
         self.assertIn(logs, said["log"])
-        if reason != "timeout":
+        if reason == "drain":
             self.assertNotIn("failed with", said["log"])
         if reason == "timeout":
             self.wait_handled("error", job)
@@ -106,6 +106,8 @@ class Libraries(Case):
             self.stop(reason, *jobs, interrupt=True)
             for job in jobs:
                 self.assert_interrupted(job, reason)
+            if reason == "cancel":
+                self.assert_summary_names_the_bank(jobs[0])
 
     @unittest.skipUnless(shutil.which("ruby"), "ruby is not installed")
     def test_ruby_cleans_up_and_only_a_time_limit_is_an_error(self):

@@ -40,7 +40,7 @@ class RunState:
     is_interrupted = False
     is_unwinding = False  # the handler has got its exception; another would end its cleanup
     stack_at_timeout: TracebackType | None = None
-    hang_summary = ""  # logged when a timeout has led to an interrupt
+    hang_summary = ""  # logged when a timeout or cancel has led to an interrupt
 
     # How the handler has ended:
     result: Any = None

@@ -194,10 +194,11 @@ class _Worker:
         state.log(format_traceback(error))
         executor_calls = set(state.executor_threads)
         self._interrupts.append(partial(raise_in_handler, state, reason, executor_calls))
-        if reason == "timeout":
+        if reason in ("timeout", "cancel"):
             summary = format_summary(error)
             state.log(summary)
             state.hang_summary = summary
+        if reason == "timeout":
             self._interrupts.append(lambda: context.run(_log_failure, run, error))
 
     async def _aperform(self, run: Run) -> None:

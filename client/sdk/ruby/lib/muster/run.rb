@@ -210,7 +210,8 @@ module Muster
 
       @error = failure(error)
       log_backtrace(error) unless error.equal?(@interruption)
-      log_summary(@error) if @error
+      summarized = @error || (@interruption if stop_reason == "cancel")
+      log_summary(summarized) if summarized
       { (error.is_a?(Park) ? :park : :error) => error_code_and_message(error) }
     rescue Exception => e # rubocop:disable Lint/RescueException
       # The error's own `message` has raised; other jobs must go on.

@@ -15,7 +15,7 @@ module Muster
             error.set_backtrace(thread.backtrace)
             log_backtrace(error)
           end
-          log_summary(error) if reason == "timeout"
+          log_summary(error) if reason in "timeout" | "cancel"
           @stop_reason = reason # only now, or the exception could hit a cleanup that this has begun
           @has_seen_stop = true
           @interruption = error
