@@ -5,6 +5,8 @@ import { CAUSES_MAX, classNameOf } from "./errors.js";
 
 export const TEXT_MAX = 65_536; // muster keeps no more of a log
 const CODE_MAX = 256;
+const MESSAGE_BYTES = 1024; // muster keeps no more of an error's message
+const BEFORE_CAUSE_MAX = 150; // characters that remain of a message that would push out its cause
 const INSPECT_LEVELS = 3;
 const INSPECT_ITEMS = 100;
 const OWN_FRAMES = /\n +at .*(\/muster-jobs\/dist\/|node:async_hooks).*[)\d]$/gm;
@@ -66,6 +68,14 @@ export function toBareError(thrown: unknown): BareError {
   }
 }
 
+/** An ORM's message may hold a whole statement, while only its cause says what went wrong. */
+function appendCause(message: string, cause: string): string {
+  const join = (start: string) => (start.includes(cause) ? start : `${start}: ${cause}`);
+  const fits = new TextEncoder().encode(join(message)).length <= MESSAGE_BYTES;
+  const start = message.slice(0, BEFORE_CAUSE_MAX).replace(/\p{Surrogate}$/u, "");
+  return join(fits || start === message || start.includes(cause) ? message : `${start}…`);
+}
+
 /** Returns the code and the message that muster stores for an error. */
 export function errorCodeAndMessage(error: unknown): { code: string; message: string } {
   const { code, name } = Object(error);
@@ -73,7 +83,7 @@ export function errorCodeAndMessage(error: unknown): { code: string; message: st
   const isText = (value: unknown) => typeof value === "string" && value.trim();
   // A refused connection to "localhost" is an AggregateError without a message.
   let text: string = [message, errors?.[0]?.message].find(isText) ?? String(name ?? message);
-  if (isError(cause) && !text.includes(cause.message)) text += `: ${cause.message}`;
+  if (isError(cause)) text = appendCause(text, cause.message);
   const word: string = [code, name].find(isText) ?? "Error";
   return { code: word.slice(0, CODE_MAX), message: text.slice(0, TEXT_MAX) };
 }

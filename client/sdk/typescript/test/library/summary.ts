@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { errorCodeAndMessage } from "../../src/bare-error.js";
 import { formatSummary } from "../../src/worker/summary.js";
 
 function errorAt(frames: string[], message = "no", cause?: unknown): Error {
@@ -37,5 +38,15 @@ test("a summary accepts any thrown value, and shows none of its data", () => {
   for (const thrown of [null, Symbol("a"), proxy, { token: "sesame" }, withData]) {
     assert.match(formatSummary(thrown), /^failed with Error.*$/);
     assert.doesNotMatch(formatSummary(thrown), /sesame/);
+  }
+});
+
+test("a long message does not push out its cause", () => {
+  const messageOf = (text: string) =>
+    errorCodeAndMessage(errorAt([], text, new Error("gone"))).message;
+  assert.equal(messageOf("x".repeat(1000)), `${"x".repeat(1000)}: gone`);
+  for (const long of ["x".repeat(2000), `x${"😀".repeat(300)}`, `${"x".repeat(2000)} gone`]) {
+    assert.match(messageOf(long), /^x\P{Surrogate}+…: gone$/u);
+    assert.ok(Buffer.byteLength(messageOf(long)) <= 1024);
   }
 });
