@@ -36,6 +36,8 @@ const CASES = {
         await search(page, "471 customer", "2 jobs with 471 and customer");
     },
 
+    mail: page => search(page, "OrderMailer#receipt", "1 job with ordermailer and receipt"),
+
     async words(page) {
         for (const [text, title] of [
             ["token expired", "1 job with token and expired"],

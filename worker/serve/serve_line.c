@@ -242,11 +242,14 @@ static int read_fault(struct wire_reader *r, struct serve_answer *a, const struc
     int err;
 
     if (wire_read(r, &map) || map.kind != WIRE_MAP)
-        return complain(c, "errors must be objects with \"code\" and \"message\"");
+        return complain(
+            c, "\"error\", \"park\" and \"failure\" must be objects with \"code\" and \"message\"");
     for (uint32_t i = 0; i < map.count; i++)
         if ((err = read_fault_pair(r, a, c)))
             return err;
-    return *a->code ? 0 : complain(c, "errors need a \"code\"");
+    return *a->code
+               ? 0
+               : complain(c, "\"error\", \"park\", \"discard\" and \"failure\" need a \"code\"");
 }
 
 static int read_snooze(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)

@@ -138,7 +138,7 @@ static bool may_be_trial(const struct core *core, const struct breaker *b, const
 {
     if (job && breaker_has_failed_job(b, job->head.id))
         return false;
-    if (!job || (job->head.failures + 1 < job->spec->max_attempts && !b->runs.parks))
+    if (!job || (job_used_attempts(&job->head) + 1 < job->spec->max_attempts && !b->runs.parks))
         return is_pause_over(core, b, lane, b->retry_ms);
     return job->head.failures == 0 &&
            is_pause_over(core, b, lane, b->runs.paused_ms + b->pause_ms) &&

@@ -1,12 +1,17 @@
 /* args_cell.c: turns args, or the broker's preview of them, into one line of printable text. */
 #include "client/cli/jobs/args_cell.h"
 
+#include <strings.h>
+
 #include "client/cli/term/table.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/compare.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
+
+#define NEAR_START   18 /* bytes; a match up to here needs no excerpt */
+#define BEFORE_MATCH 12 /* bytes of an excerpt */
 
 static void append_escaped(struct buf *out, struct slice text)
 {
@@ -24,11 +29,28 @@ static void append_escaped(struct buf *out, struct slice text)
     }
 }
 
-static json_t *make_cell(struct slice text, bool keep_whole)
+/* Returns where to begin, so that a narrow cell still shows the first occurrence of the word. */
+static size_t find_excerpt(struct slice text, struct slice word)
+{
+    size_t at = 0;
+    while (at + word.len <= text.len &&
+           strncasecmp((const char *)text.data + at, (const char *)word.data, word.len) != 0)
+        at++;
+    if (at + word.len > text.len || at <= NEAR_START)
+        return 0;
+    for (at -= BEFORE_MATCH; (text.data[at] & 0xc0) == 0x80 && at > 0;)
+        at--;
+    return at;
+}
+
+static json_t *make_cell(struct slice text, bool keep_whole, struct slice word)
 {
     struct buf escaped;
     json_t *cell = NULL;
+    size_t from = word.len && !keep_whole ? find_excerpt(text, word) : 0;
     buf_init(&escaped, SIZE_MAX / 2);
+    buf_printf(&escaped, "%s", from ? "…" : "");
+    slice_skip(&text, from);
     append_escaped(&escaped, slice_of(text.data, (size_t)min_u64(text.len, ARGS_CELL_PREVIEW)));
     if (!buf_append(&escaped, "", 1)) {
         const char *line = (const char *)escaped.data;
@@ -38,7 +60,7 @@ static json_t *make_cell(struct slice text, bool keep_whole)
     return cell;
 }
 
-static json_t *cell_of(struct slice args, bool is_cut)
+static json_t *cell_of(struct slice args, bool is_cut, struct slice word)
 {
     struct wire_reader reader = {args};
     struct wire_token value;
@@ -46,22 +68,23 @@ static json_t *cell_of(struct slice args, bool is_cut)
         return NULL;
     /* An older broker ignores the preview, and sends args of any size. */
     if (value.kind == WIRE_STR || value.kind == WIRE_BIN)
-        return make_cell(value.bytes, !is_cut && args.len <= ARGS_CELL_PREVIEW);
+        return make_cell(value.bytes, !is_cut && args.len <= ARGS_CELL_PREVIEW, word);
 
     struct buf json;
     buf_init(&json, SIZE_MAX / 2);
-    json_t *cell = msgpack_to_json(args, &json) ? NULL : make_cell(buf_slice(&json), false);
+    json_t *cell = msgpack_to_json(args, &json) ? NULL : make_cell(buf_slice(&json), false, word);
     buf_fini(&json);
     return cell;
 }
 
-json_t *args_cell(struct slice job)
+json_t *args_cell(struct slice job, struct slice word)
 {
     struct slice cut = field_value(field_value(job, "cut"), "args");
-    return cell_of(cut.len ? field_value(cut, "start") : field_value(job, "args"), cut.len > 0);
+    return cell_of(cut.len ? field_value(cut, "start") : field_value(job, "args"), cut.len > 0,
+                   word);
 }
 
 json_t *args_cell_of_value(struct slice args)
 {
-    return cell_of(args, false);
+    return cell_of(args, false, SLICE_EMPTY);
 }

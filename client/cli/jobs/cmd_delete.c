@@ -76,7 +76,7 @@ static int delete_jobs(struct cli *cli, const struct delete_values *v, struct bu
     struct deleting d = {.cli = cli, .named = !v->all};
     int status = v->all ? search_collect_ids(cli, &v->found, filter, FINISHED, UINT64_MAX, ids) : 0;
     if (review_is_needed(cli, &v->found)) {
-        status = status ? status : review_jobs(cli, &v->found, "delete", ids);
+        status = status ? status : review_jobs(cli, &v->found, v->queue, "delete", ids);
         if (status || v->found.dry_run)
             return status;
     }

@@ -13,6 +13,7 @@
 #include "client/cli/jobs/wait_display.h"
 #include "client/cli/term/progress.h"
 #include "client/lib/client.h"
+#include "proto/base/compare.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
 
@@ -231,6 +232,7 @@ struct cancelled { /* so far */
     uint64_t count, running;
     struct progress progress;
     struct cli *cli;
+    const struct buf *confirmed; /* the sorted IDs that a person has agreed to; NULL: any */
 };
 
 static int add_slice(struct cli *cli, struct cancelled *c, const muster_reply_t *reply)
@@ -306,14 +308,15 @@ static int collect_open_jobs(const struct cli *cli, const struct cancel_values *
                               ids);
 }
 
-static int review_open_jobs(const struct cli *cli, const struct cancel_values *v, uint64_t before)
+/* Keeps the IDs that are also in `sorted`. */
+static void keep_common_ids(struct buf *ids, const struct buf *sorted)
 {
-    struct buf ids;
-    buf_init(&ids, SIZE_MAX / 2);
-    int status = collect_open_jobs(cli, v, before, &ids);
-    status = status ? status : review_jobs(cli, &v->found, "cancel", &ids);
-    buf_fini(&ids);
-    return status;
+    uint64_t *all = (void *)ids->data;
+    size_t kept = 0;
+    for (size_t i = 0; sorted->len && i < ids->len / sizeof *all; i++)
+        if (bsearch(&all[i], sorted->data, sorted->len / sizeof *all, sizeof *all, compare_u64))
+            all[kept++] = all[i];
+    ids->len = kept * sizeof *all;
 }
 
 static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t before,
@@ -322,20 +325,21 @@ static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t 
     struct buf ids;
     buf_init(&ids, SIZE_MAX / 2);
     int status = collect_open_jobs(cli, v, before, &ids);
+    if (c->confirmed)
+        keep_common_ids(&ids, c->confirmed);
     status = status ? status : search_for_each_id_chunk(&ids, cancel_listed, c);
     buf_fini(&ids);
     return status;
 }
 
 /* Jobs may change their state while they are looked for, so it looks until there are no more. */
-static int cancel_found(struct cli *cli, const struct cancel_values *v, uint64_t before,
-                        struct cancelled *c)
+static int cancel_found(struct cli *cli, const struct cancel_values *v, struct cancelled *c)
 {
-    uint64_t count;
-    int status;
+    uint64_t before, count;
+    int status = search_fetch_id_upper_bound(cli, &before);
     do {
         count = c->count;
-        status = cancel_once(cli, v, before, c);
+        status = status ? status : cancel_once(cli, v, before, c);
     } while (!status && c->count > count);
     status = status ? status : search_fail_if_broker_absent(cli, &v->found);
     progress_clear(&c->progress);
@@ -344,24 +348,13 @@ static int cancel_found(struct cli *cli, const struct cancel_values *v, uint64_t
     return status;
 }
 
-static int cancel_matching(struct cli *cli, const struct cancel_values *v)
+static int cancel_and_report(struct cli *cli, const struct cancel_values *v,
+                             const struct buf *confirmed)
 {
-    struct cancelled c = {.cli = cli};
-    enum job_state state;
-    if (v->state && (job_state_parse(slice_str(v->state), &state) || state > JOB_RUNNING))
-        return cli_usage(cli, "cancel", "--state must be scheduled, ready or running, not \"%s\"",
-                         v->state);
-    int status = search_check_and_connect(cli, "cancel", &v->found);
-    bool by_listing = search_has_text_or_time(&v->found);
-    uint64_t before = UINT64_MAX; /* spares the jobs that arrive while a person thinks, too */
-    if (!status && by_listing)
-        status = search_fetch_id_upper_bound(cli, &before);
-    if (!status && review_is_needed(cli, &v->found))
-        status = review_open_jobs(cli, v, before);
-    if (status || v->found.dry_run)
-        return status;
+    struct cancelled c = {.cli = cli, .confirmed = confirmed};
     progress_begin(&c.progress, !cli->json, 0, clock_ms());
-    status = by_listing ? cancel_found(cli, v, before, &c) : cancel_slices(cli, v, &c);
+    int status =
+        search_has_text_or_time(&v->found) ? cancel_found(cli, v, &c) : cancel_slices(cli, v, &c);
     if (cli->json)
         printf("{\"cancelled\":%" PRIu64 ",\"running\":%" PRIu64 "}\n", c.count, c.running);
     else if (c.running)
@@ -371,6 +364,34 @@ static int cancel_matching(struct cli *cli, const struct cancel_values *v)
     if (!status && !c.count)
         (void)queue_report_if_missing(cli, v->queue);
     return status;
+}
+
+/* A job is cancelled only if it was counted, and still matches after the person has answered. */
+static int cancel_reviewed(struct cli *cli, const struct cancel_values *v)
+{
+    struct buf ids;
+    buf_init(&ids, SIZE_MAX / 2);
+    int status = collect_open_jobs(cli, v, UINT64_MAX, &ids);
+    status = status ? status : review_jobs(cli, &v->found, v->queue, "cancel", &ids);
+    if (ids.len)
+        qsort(ids.data, ids.len / sizeof(uint64_t), sizeof(uint64_t), compare_u64);
+    if (!status && !v->found.dry_run)
+        status = cancel_and_report(cli, v, &ids);
+    buf_fini(&ids);
+    return status;
+}
+
+static int cancel_matching(struct cli *cli, const struct cancel_values *v)
+{
+    enum job_state state;
+    if (v->state && (job_state_parse(slice_str(v->state), &state) || state > JOB_RUNNING))
+        return cli_usage(cli, "cancel", "--state must be scheduled, ready or running, not \"%s\"",
+                         v->state);
+    int status = search_check_and_connect(cli, "cancel", &v->found);
+    if (status)
+        return status;
+    return review_is_needed(cli, &v->found) ? cancel_reviewed(cli, v)
+                                            : cancel_and_report(cli, v, NULL);
 }
 
 static int run_cancel(struct cli *cli, const void *values, char **args, int count)

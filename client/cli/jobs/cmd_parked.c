@@ -248,8 +248,6 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
         status = remove ? delete_some(cli, &out, ids + at, some)
                         : retry_ids(&out, order->action, ids + at, some, true);
     }
-    if (v->all && count > 0 && !status)
-        status = search_fail_if_broker_absent(cli, &v->found);
     int missing = jobs_end(&out);
     if (out.summed)
         printf("%s %zu job%s\n", remove ? "deleted" : "retried", out.summed,
@@ -266,12 +264,14 @@ static int delete_reviewed(struct cli *cli, const struct parked_values *v)
     struct buf ids;
     buf_init(&ids, SIZE_MAX / 2);
     int status = search_collect_ids(cli, &v->found, filter, 1u << JOB_PARKED, UINT64_MAX, &ids);
-    status = status ? status : review_jobs(cli, &v->found, "delete", &ids);
-    if (!status && !v->found.dry_run)
+    status = status ? status : review_jobs(cli, &v->found, v->queue, "delete", &ids);
+    if (!status && !v->found.dry_run && !ids.len)
+        tell_none(cli, &parked_delete, v);
+    else if (!status && !v->found.dry_run)
         status =
             carry_out(cli, &parked_delete, v, (const void *)ids.data, ids.len / sizeof(uint64_t));
     buf_fini(&ids);
-    return status;
+    return status || v->found.dry_run ? status : search_fail_if_broker_absent(cli, &v->found);
 }
 
 static int run(struct cli *cli, const struct order *order, const void *values, char **args,

@@ -46,7 +46,7 @@ static const struct table_column terminal_columns[] = {
 };
 
 /* What gives way, in this order, until the table fits. */
-static const struct table_cut cuts[] = {
+static const struct table_narrowing cuts[] = {
     /* what few people miss */
     {"created_at", TABLE_DROP, 0},
     {"priority", TABLE_DROP, 0},
@@ -120,6 +120,8 @@ static void print_for_terminal(const struct cli *cli, const struct job_table *ta
     table_drop_unused(columns, jobs, rare);
     if (table->has_one_state)
         table_drop_if_wide(cli, columns, jobs, "state");
+    if (table->needs_args)
+        table_drop_if_wide(cli, columns, jobs, "error_text");
     table_narrow(cli, columns, jobs, cuts);
     table_print(cli, columns, jobs);
 }

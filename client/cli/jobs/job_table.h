@@ -7,6 +7,7 @@
 
 struct job_table {
     bool has_one_state; /* the user has asked for a state, so a terminal may do without it */
+    bool needs_args;    /* the args show why a job matches, so errors give way to them */
     /* Without a terminal, the first rows decide the columns, and the widths only grow. */
     struct table_column columns[TABLE_COLUMNS_MAX];
     int widths[TABLE_COLUMNS_MAX];

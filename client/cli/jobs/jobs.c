@@ -236,7 +236,7 @@ static void add_to_page(struct jobs_out *out, struct slice entry)
 {
     json_t *job = msgpack_to_jansson(entry);
     if (!out->brief)
-        (void)json_object_set_new(job, "args_text", args_cell(entry));
+        (void)json_object_set_new(job, "args_text", args_cell(entry, out->searched));
     struct slice worker = out->shows_worker ? field_job_last_worker(entry) : SLICE_EMPTY;
     if (worker.len)
         (void)json_object_set_new(job, "last_worker",

@@ -24,11 +24,12 @@ struct jobs_out {
     bool strict;       /* this also applies to jobs that the order did not change */
     bool read_only;    /* the request is not an order, so jobs_each() may repeat it */
     bool shows_worker; /* the table has the worker of each job's last attempt */
-    unsigned wanted;   /* states (1 << enum job_state) that are not errors after the command */
-    size_t count;      /* printed jobs */
-    bool unhappy;      /* some job is parked, cancelled or expired */
-    int status;        /* for the first job that was missing or in another state */
-    json_t *page;      /* for people: not printed yet */
+    struct slice searched; /* the table shows the args around this word */
+    unsigned wanted;       /* states (1 << enum job_state) that are not errors after the command */
+    size_t count;          /* printed jobs */
+    bool unhappy;          /* some job is parked, cancelled or expired */
+    int status;            /* for the first job that was missing or in another state */
+    json_t *page;          /* for people: not printed yet */
     uint64_t flushed_ms;
     struct job_table table;
 };

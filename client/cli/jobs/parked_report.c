@@ -17,7 +17,7 @@
 static void print_job(const struct cli *cli, struct slice job)
 {
     struct slice error = field_value(job, "error"), message = field_text(error, "message");
-    json_t *input = args_cell(job);
+    json_t *input = args_cell(job, SLICE_EMPTY);
     cli_remark(cli, "%s%sjob %.*s is parked: %.*s%s%.*s", input ? json_string_value(input) : "",
                input ? ": " : "", SLICE_FMT(field_text(job, "id")),
                SLICE_FMT(field_text(error, "code")), message.len ? ": " : "", SLICE_FMT(message));

@@ -16,7 +16,7 @@
 bool review_is_needed(const struct cli *cli, const struct search_values *v);
 /* Shows how many `ids` there are, with samples, and asks a person whether to `verb` them. Returns
  * 0, or the exit status after reporting the error or refusal. After a dry run, the caller stops. */
-int review_jobs(const struct cli *cli, const struct search_values *v, const char *verb,
-                const struct buf *ids);
+int review_jobs(const struct cli *cli, const struct search_values *v, const char *queue,
+                const char *verb, const struct buf *ids);
 
 #endif

@@ -46,8 +46,7 @@ int search_refuse_with_ids(const struct cli *cli, const char *command, const cha
     if (!queue && !kind && !search_has_filters(v) && !v->dry_run)
         return 0;
     return cli_usage(cli, command, "%s can only be used with --all",
-                     v->dry_run ? "--dry-run"
-                                : "--queue, --kind, --group, --batch, --text, --since and --until");
+                     v->dry_run ? "--dry-run" : "filters such as --queue and --text");
 }
 
 int search_check_and_connect(struct cli *cli, const char *command, const struct search_values *v)

@@ -369,8 +369,8 @@ static void record_ends_from_reply(struct file_results *f, const muster_reply_t 
             continue;
         }
         if (record_job_end(f, field_job_id(job), state))
-            report_job_end(f, args_cell(job), field_job_id(job), state, field_text(why, "code"),
-                           field_text(why, "message"));
+            report_job_end(f, args_cell(job, SLICE_EMPTY), field_job_id(job), state,
+                           field_text(why, "code"), field_text(why, "message"));
     }
 }
 

@@ -215,6 +215,16 @@ void table_drop_unused(struct table_column *columns, const json_t *array, const 
     *to = *columns;
 }
 
+static int table_width(const struct table_column *columns, const json_t *array)
+{
+    struct layout l = {.columns = columns};
+    measure(&l, array);
+    int width = l.count ? 2 * (int)(l.count - 1) : 0;
+    for (size_t c = 0; c < l.count; c++)
+        width += l.widths[c];
+    return width;
+}
+
 /* Returns how far the table extends past the terminal's edge, or 0 or less if it fits. Measuring
  * formats every cell, so it is skipped when the output has no width limit. */
 static int excess_width(const struct cli *cli, const struct table_column *columns,
@@ -229,16 +239,6 @@ void table_drop_if_wide(const struct cli *cli, struct table_column *columns, con
 {
     if (excess_width(cli, columns, array) > 0)
         table_drop_unused(columns, NULL, (const char *const[]){key, NULL});
-}
-
-int table_width(const struct table_column *columns, const json_t *array)
-{
-    struct layout l = {.columns = columns};
-    measure(&l, array);
-    int width = l.count ? 2 * (int)(l.count - 1) : 0;
-    for (size_t c = 0; c < l.count; c++)
-        width += l.widths[c];
-    return width;
 }
 
 int table_room(const struct cli *cli)
@@ -275,10 +275,11 @@ json_t *table_cut(const char *text, int width)
     return json_sprintf("%.*s…", (int)bytes_of(text, width > 1 ? width - 1 : 0), text);
 }
 
-/* "month…run", with a fixed width. A text that has lost its end already is cut there again. */
+/* "month…run", with a fixed width. An excerpt, which has lost an end already, keeps its start. */
 static json_t *cut_middle(const char *text, int width)
 {
-    if (strcmp(text + bytes_of(text, width_of(text) - 1), "…") == 0)
+    const char *last = text + bytes_of(text, width_of(text) - 1);
+    if (strncmp(text, "…", strlen("…")) == 0 || strcmp(last, "…") == 0)
         return table_cut(text, width);
     int tail = (width - 1) / 2, head = width - 1 - tail;
     size_t from = bytes_of(text, width_of(text) - tail);
@@ -319,7 +320,7 @@ void table_trim(const struct cli *cli, const struct table_column *columns, const
 }
 
 static void apply_text_cut(const struct cli *cli, const struct table_column *columns,
-                           const json_t *array, const struct table_cut *cut)
+                           const json_t *array, const struct table_narrowing *cut)
 {
     if (cut->how != TABLE_DROP)
         shorten(cli, columns, array, cut->key, cut->least,
@@ -328,16 +329,16 @@ static void apply_text_cut(const struct cli *cli, const struct table_column *col
 
 /* A copy decides which columns go, so that the texts get back the room that this frees. */
 void table_narrow(const struct cli *cli, struct table_column *columns, const json_t *array,
-                  const struct table_cut *cuts)
+                  const struct table_narrowing *cuts)
 {
     json_t *copy = json_deep_copy(array);
-    for (const struct table_cut *cut = cuts; cut->key; cut++) {
+    for (const struct table_narrowing *cut = cuts; cut->key; cut++) {
         if (cut->how == TABLE_DROP)
             table_drop_if_wide(cli, columns, copy, cut->key);
         apply_text_cut(cli, columns, copy, cut);
     }
     json_decref(copy);
-    for (const struct table_cut *cut = cuts; cut->key; cut++)
+    for (const struct table_narrowing *cut = cuts; cut->key; cut++)
         apply_text_cut(cli, columns, array, cut);
 }
 

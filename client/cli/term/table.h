@@ -24,7 +24,7 @@ struct table_column {
 };
 
 /* A way to make a table narrower. */
-struct table_cut {
+struct table_narrowing {
     const char *key; /* NULL ends the cuts */
     enum { TABLE_DROP, TABLE_SQUEEZE, TABLE_TRIM } how;
     int least; /* as for table_squeeze() and table_trim() */
@@ -42,8 +42,6 @@ void table_drop_unused(struct table_column *columns, const json_t *array, const 
 /* Removes the column with this key if the table is too wide for the terminal. */
 void table_drop_if_wide(const struct cli *cli, struct table_column *columns, const json_t *array,
                         const char *key);
-/* Returns the width of the table on a terminal. */
-int table_width(const struct table_column *columns, const json_t *array);
 /* Returns the first layout that fits the terminal, or the last one. Without a terminal, returns the
  * first. */
 const struct table_column *table_fit(const struct cli *cli,
@@ -58,7 +56,7 @@ void table_trim(const struct cli *cli, const struct table_column *columns, const
                 const char *key, int least);
 /* Applies cuts in their order until the table fits the terminal. */
 void table_narrow(const struct cli *cli, struct table_column *columns, const json_t *array,
-                  const struct table_cut *cuts);
+                  const struct table_narrowing *cuts);
 /* The width of the terminal; INT_MAX if the output is not a terminal. */
 int table_room(const struct cli *cli);
 /* The text, or "its beginn…" with this width. */

@@ -22,6 +22,9 @@ const FLOW_OPTIONS = [
   "debounce_max",
 ];
 
+/** Active Job passes only the keys that are listed under this one as Ruby keywords. */
+const KEYWORDS = "_aj_ruby2_keywords";
+
 /** Longer args go to standard input, since one argument of a command may have only 128 KiB. */
 const WORD_MAX = 100000;
 /** A text field with more bytes of args would freeze the tab. */
@@ -170,6 +173,7 @@ function CopyForm({ job, close }) {
         This submits a new job to queue ${job.queue}; the old one stays as it is.${" "}
         ${job.steps && "The new job runs every step again. "}
         ${!kept && "The old args were null or not kept: enter them. "}
+        ${text.includes(KEYWORDS) && `If you add a keyword, also list it in ${KEYWORDS}. `}
         ${hidden > 0 && `Fill in ${pluralize(hidden, "hidden value")}.`}
       </small>
     </div>

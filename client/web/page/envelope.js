@@ -59,7 +59,7 @@ const openActiveJob = ({ arguments: args, ...fields }) => ({
 export const isActiveJob = ({ kind }, stored) =>
   /^[A-Z][\w:]*$/.test(kind) &&
   Array.isArray(stored?.arguments) &&
-  ("job_id" in stored || "locale" in stored || Object.keys(stored).length === 1);
+  ("locale" in stored || /^[\da-f-]{36}$/.test(stored.job_id) || Object.keys(stored).length === 1);
 
 /** Celery's own text for the arguments is shown if the body is not JSON, or if the application has
  * chosen that text to hide secrets. A copy drops the chain or chord, unless the body is opaque.

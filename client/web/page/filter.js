@@ -53,7 +53,7 @@ const keyOf = (term) =>
 const splitIntoWords = (term) =>
   term
     .replace(/[A-Z]/g, (letter) => letter.toLowerCase())
-    .split(/\s+/)
+    .split(/\s+|(?<=mailer)#/) // the name of a Rails mail is stored as two words
     .map((word) => word.replace(OUTER_QUOTES, ""))
     .filter(Boolean);
 

@@ -13,6 +13,7 @@ from lib.cluster import Case
 from lib.main import main
 from lib.programs import PATIENCE
 from lib.released import SEVENTH, Mixed
+from lib.terminal import run_in_terminal
 
 QUESTION = "[y/N] "
 MATCHING = 471, 4711, 9471
@@ -75,6 +76,16 @@ class Options(ReviewCase):
         self.assertEqual(self.customers("cancelled"), [471, "gid://shop/Order/471"])
         self.assertIn("needs --text", self.muster("list", "--whole-words", status=2).err)
 
+    def test_samples_show_what_matched_in_a_narrow_terminal(self):
+        kind = "Billing::SendInvoiceReminderJob"
+        args = {"arguments": ["é" * 300, {"_aj_globalid": "gid://shop/Customer/4711"}], "n": 1}
+        self.cluster.start_worker(kinds={kind: "seq -s ' ' 100 >&2; exit 65"})
+        self.wait_state(self.submit(kind, json.dumps(args)), "parked")
+        lines = run_in_terminal(self.cluster, 80, "parked", "delete", "--all", "--text=471",
+                                "--dry-run")[1]
+        self.assertLessEqual(max(map(len, lines)), 80)
+        self.assertIn("Customer/4711", lines[1])
+
     def check_dry_run(self, state, verb, *command):
         before = self.customers(state)
         title, *samples, count = self.muster(*command, "--dry-run").out.splitlines()
@@ -88,6 +99,7 @@ class Options(ReviewCase):
         self.check_dry_run("ready", "cancel", "cancel", "--all")
         for command in ["cancel"], ["delete"], ["parked", "delete"]:
             self.assertIn("--dry-run", self.muster(*command, jobs[0], "--dry-run", status=2).err)
+        self.assertIn("mial", self.muster("cancel", "--queue=mial", "--dry-run").err)
         self.park_all()
         self.check_dry_run("parked", "delete", "parked", "delete", "--all")
         self.muster("retry", "--all")
@@ -147,6 +159,15 @@ class Question(ReviewCase):
         self.assertEqual(self.customers("ready"), [5, 1471])
         self.confirm_after(lambda: self.muster(*CANCEL), "delete", "--all", "--text=471")
         self.assertEqual(self.customers("cancelled"), [1471])
+
+    def test_only_jobs_that_match_before_and_after_the_question_are_cancelled(self):
+        delayed = self.submit_reminder(1471, "--delay=1h")
+        terminal, _ = self.type_command(*CANCEL, "--state=ready")
+        self.muster("run-now", delayed)
+        self.cluster.raw_worker(credit=1).jobs(1)
+        terminal.type("y")
+        terminal.read_until("status 0.")
+        self.assertEqual(self.customers("cancelled"), [4711, 9471])
 
     def test_jobs_that_are_parked_meanwhile_are_spared(self):
         self.park_all()

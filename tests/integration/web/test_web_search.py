@@ -19,6 +19,10 @@ class Search(PageCase):
             self.submit("none", f'{{"customer": {customer}}}')
         self.run_browser_script("search.js", "numbers")
 
+    def test_the_name_of_a_mail(self) -> None:
+        self.submit("Mail", '{"arguments": ["OrderMailer", "receipt", "deliver_now"]}')
+        self.run_browser_script("search.js", "mail")
+
     def test_since_with_ended(self) -> None:
         """The older jobs end last, and fill more than a page."""
         self.submit_scheduled_jobs()

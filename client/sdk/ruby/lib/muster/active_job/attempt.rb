@@ -100,11 +100,11 @@ module Muster
       private
 
       def log_retried_error
-        error = (@handled_error if @decision == "enqueue_retry") || retried_failure
+        error = @decision == "enqueue_retry" ? @handled_error : @state && retried_failure
         run.log_failure(error) if error
       end
 
-      # The error because of which the job runs again, or nil. A pause for a deploy is no failure.
+      # The error that caused the retry, or nil. A pause for a deploy is no failure.
       def retried_failure
         error = @handled_error || @retried_error
         run.failure(error) if error && !continuation?(error, :Interrupt)
