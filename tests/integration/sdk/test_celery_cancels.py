@@ -28,7 +28,7 @@ def code_blocks(page: str, heading: str) -> list[str]:
 
 class CancelCase(CeleryCase):
     def run_block(self, block: str) -> None:
-        for line in block.splitlines():
+        for line in block.replace(" && ", "\n").splitlines():
             self.muster(*shlex.split(line, comments=True)[1:])
 
     def start_mail_worker(self) -> None:
@@ -41,13 +41,14 @@ class CancelCase(CeleryCase):
 class Flood(CancelCase):
     def setUp(self) -> None:
         super().setUp()
-        [cancel] = code_blocks("troubleshooting.md", "A queue is flooded with unwanted jobs")
+        check, cancel = code_blocks("troubleshooting.md", "A queue is flooded with unwanted jobs")
         self.slow_down, self.drop = code_blocks("moving/celery.md", "Cancelling many tasks")
         self.muster("limit", "set", "--queue=mail", "--rate=2/s")
         self.run_python(SEND_CHORD.format(to="customers.csv", countdown=None))
         # One submit is much cheaper than sending the flood through Celery.
         self.muster("submit", "shop.mark", "--queue=mail", "--on-failure=celery.cancelled",
                     "--handle-cancelled", "--file=-", stdin=f"{FLOOD_JOB}\n" * FLOOD)
+        self.run_block(check)
         self.run_block(cancel)
         self.submit("shop.mark", '{"args": ["wanted"]}', "--queue=mail")
 
