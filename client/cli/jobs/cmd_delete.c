@@ -19,11 +19,7 @@ struct delete_values {
 static const struct option_row delete_rows[] = {
     {"all", OPTION_FLAG, NULL, "all finished jobs that match the filters",
      offsetof(struct delete_values, all), 0, 0},
-    {"queue", OPTION_NAME, "QUEUE", "with --all: only this queue",
-     offsetof(struct delete_values, queue), 0, 0},
-    {"kind", OPTION_NAME, "KIND", "with --all: only this kind",
-     offsetof(struct delete_values, kind), 0, 0},
-    SEARCH_ROWS(struct delete_values, found),
+    FILTER_ROWS_FOR_ALL(struct delete_values),
     REVIEW_ROWS(struct delete_values, found),
     {0},
 };

@@ -23,22 +23,14 @@ static const struct option_row retry_rows[] = {
      offsetof(struct parked_values, new_keys), 0, 0},
     {"all", OPTION_FLAG, NULL, "all jobs that match the filters",
      offsetof(struct parked_values, all), 0, 0},
-    {"queue", OPTION_NAME, "QUEUE", "with --all: only this queue",
-     offsetof(struct parked_values, queue), 0, 0},
-    {"kind", OPTION_NAME, "KIND", "with --all: only this kind",
-     offsetof(struct parked_values, kind), 0, 0},
-    SEARCH_ROWS(struct parked_values, found),
+    FILTER_ROWS_FOR_ALL(struct parked_values),
     {0},
 };
 
 static const struct option_row delete_rows[] = {
     {"all", OPTION_FLAG, NULL, "all parked jobs that match the filters",
      offsetof(struct parked_values, all), 0, 0},
-    {"queue", OPTION_NAME, "QUEUE", "with --all: only this queue",
-     offsetof(struct parked_values, queue), 0, 0},
-    {"kind", OPTION_NAME, "KIND", "with --all: only this kind",
-     offsetof(struct parked_values, kind), 0, 0},
-    SEARCH_ROWS(struct parked_values, found),
+    FILTER_ROWS_FOR_ALL(struct parked_values),
     REVIEW_ROWS(struct parked_values, found),
     {0},
 };
@@ -269,7 +261,7 @@ static int delete_reviewed(struct cli *cli, const struct parked_values *v)
         tell_none(cli, &parked_delete, v);
     else if (!status && !v->found.dry_run)
         status =
-            carry_out(cli, &parked_delete, v, (const void *)ids.data, ids.len / sizeof(uint64_t));
+            carry_out(cli, &parked_delete, v, buf_as_id_array(&ids), ids.len / sizeof(uint64_t));
     buf_fini(&ids);
     return status || v->found.dry_run ? status : search_fail_if_broker_absent(cli, &v->found);
 }

@@ -9,25 +9,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
 
-/* Scripts count these columns, so a new one may only come last. */
-static const struct table_column piped_columns[] = {
-    {"ID", "id", TABLE_TEXT},
-    {"KIND", "kind", TABLE_TEXT},
-    {"QUEUE", "queue", TABLE_TEXT},
-    {"GROUP", "group_key", TABLE_TEXT},
-    {"STATE", "state", TABLE_TEXT},
-    {"WAITS", "waits_for", TABLE_TEXT},
-    {"PRIO", "priority", TABLE_NUMBER},
-    {"FAILED", "failures", TABLE_NUMBER},
-    {"LOST", "losses", TABLE_NUMBER},
-    {"CREATED", "created_at", TABLE_TEXT},
-    {"ARGS", "args_text", TABLE_TEXT},
-    {"ERROR", "error_text", TABLE_TEXT},
-    {"WORKER", "last_worker", TABLE_TEXT},
-    {0},
-};
-
-static const struct table_column terminal_columns[] = {
+static const struct table_column job_columns[] = {
     {"ID", "id", TABLE_TEXT},
     {"KIND", "kind", TABLE_TEXT},
     {"QUEUE", "queue", TABLE_TEXT},
@@ -42,6 +24,7 @@ static const struct table_column terminal_columns[] = {
     {"WORKER", "last_worker", TABLE_TEXT},
     {"ARGS", "args_text", TABLE_TEXT},
     {"ERROR", "error_text", TABLE_TEXT},
+    {"WORKER", "last_worker_piped", TABLE_TEXT}, /* comes last, because scripts count columns */
     {0},
 };
 
@@ -111,31 +94,33 @@ static const char *add_ages_and_runs(json_t *jobs)
     return !has_runs ? "ERROR" : has_errors ? "RUNNING OR ERROR" : "RUNNING";
 }
 
-static void print_for_terminal(const struct cli *cli, const struct job_table *table, json_t *jobs)
+static void fit_to_terminal(const struct cli *cli, struct job_table *table, json_t *jobs)
 {
-    static const char *const rare[] = {"group_key", "waits_for", "last_worker", "error_text", NULL};
-    struct table_column columns[TABLE_COLUMNS_MAX];
-    memcpy(columns, terminal_columns, sizeof terminal_columns);
-    columns[sizeof terminal_columns / sizeof *columns - 2].title = add_ages_and_runs(jobs);
-    table_drop_unused(columns, jobs, rare);
+    struct table_column *columns = table->columns, *last = columns;
+    while (strcmp(last->key, "error_text") != 0)
+        last++;
+    last->title = add_ages_and_runs(jobs);
+    table_drop_unused(columns, jobs, (const char *const[]){"error_text", NULL});
     if (table->has_one_state)
         table_drop_if_wide(cli, columns, jobs, "state");
     if (table->needs_args)
         table_drop_if_wide(cli, columns, jobs, "error_text");
     table_narrow(cli, columns, jobs, cuts);
-    table_print(cli, columns, jobs);
 }
 
 void job_table_print(const struct cli *cli, struct job_table *table, json_t *jobs)
 {
-    static const char *const rare[] = {"group_key", "waits_for", "last_worker", NULL};
-    if (cli->terminal) {
-        print_for_terminal(cli, table, jobs);
-        return;
-    }
+    static const char *const rare[] = {"group_key", "waits_for", "last_worker", "last_worker_piped",
+                                       NULL};
     if (!table->widths[0]) {
-        memcpy(table->columns, piped_columns, sizeof piped_columns);
+        memcpy(table->columns, job_columns, sizeof job_columns);
         table_drop_unused(table->columns, jobs, rare);
     }
-    table_print_part(cli, table->columns, jobs, table->widths);
+    if (cli->terminal) {
+        fit_to_terminal(cli, table, jobs);
+        table_print(cli, table->columns, jobs);
+    } else {
+        table_drop_unused(table->columns, NULL, (const char *const[]){"age", NULL});
+        table_print_part(cli, table->columns, jobs, table->widths);
+    }
 }

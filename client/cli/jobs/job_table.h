@@ -14,7 +14,8 @@ struct job_table {
 };
 
 /* Prints an array of jobs, which it may change. Besides their own keys, they have `args_text`, and
- * may have `error_text`, `waits_for` and `last_worker`. On a terminal, each call prints titles. */
+ * may have `error_text`, `waits_for`, and `last_worker` or `last_worker_piped`. On a terminal, each
+ * call prints titles. */
 void job_table_print(const struct cli *cli, struct job_table *table, json_t *jobs);
 
 #endif

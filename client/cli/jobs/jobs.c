@@ -239,7 +239,7 @@ static void add_to_page(struct jobs_out *out, struct slice entry)
         (void)json_object_set_new(job, "args_text", args_cell(entry, out->searched));
     struct slice worker = out->shows_worker ? field_job_last_worker(entry) : SLICE_EMPTY;
     if (worker.len)
-        (void)json_object_set_new(job, "last_worker",
+        (void)json_object_set_new(job, out->cli->terminal ? "last_worker" : "last_worker_piped",
                                   json_stringn((const char *)worker.data, worker.len));
     (void)json_array_append_new(out->page, job);
 }

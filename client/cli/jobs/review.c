@@ -32,7 +32,7 @@ static int print_samples(const struct cli *cli, const struct search_values *v,
     uint64_t samples[SAMPLES];
     size_t shown = (size_t)min_u64(count, SAMPLES);
     for (size_t i = 0; i < shown; i++)
-        samples[i] = ((const uint64_t *)(const void *)ids->data)[i * count / shown];
+        samples[i] = buf_as_id_array(ids)[i * count / shown];
     muster_reply_t *reply;
     struct jobs_out out;
     struct ask a = ask_get(samples, shown);

@@ -112,7 +112,7 @@ static int fetch_id_page(const struct cli *cli, const struct muster_filter *filt
     return status;
 }
 
-static const uint64_t *buf_as_id_array(const struct buf *ids)
+const uint64_t *buf_as_id_array(const struct buf *ids)
 {
     return (const uint64_t *)(const void *)ids->data;
 }

@@ -36,6 +36,15 @@ struct search_values {
         SEARCH_ROW("until", OPTION_PAST, "TIME", "only jobs submitted before this time",           \
                    offsetof(type, member.until))
 
+/* The filters of a command that takes job IDs or --all. Its struct `type` has `queue`, `kind` and
+ * the search_values `found`. */
+#define FILTER_ROWS_FOR_ALL(type)                                                                  \
+    SEARCH_ROW("queue", OPTION_NAME, "QUEUE", "with --all: only this queue",                       \
+               offsetof(type, queue)),                                                             \
+        SEARCH_ROW("kind", OPTION_NAME, "KIND", "with --all: only this kind",                      \
+                   offsetof(type, kind)),                                                          \
+        SEARCH_ROWS(type, found)
+
 bool search_has_filters(const struct search_values *v);
 /* Whether there are filters that only LIST supports, so that the jobs must be listed before they
  * can be changed. */
@@ -60,6 +69,8 @@ int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before);
 int search_collect_ids(const struct cli *cli, const struct search_values *v,
                        struct muster_filter filter, unsigned states, uint64_t before,
                        struct buf *ids);
+/* Returns the IDs that search_collect_ids() has appended. */
+const uint64_t *buf_as_id_array(const struct buf *ids);
 /* Calls `on_chunk` with the IDs, as many at a time as a request may have. `on_chunk` returns 0 or
  * the exit status. */
 typedef int search_chunk_fn(void *user, const uint64_t *ids, size_t count);

@@ -118,7 +118,7 @@ export function openEnvelope(job) {
 /** Its failure handler runs only after a cancel. @param {Job} job */
 export const isCeleryTask = (job) => job.on_failure === "celery.cancelled";
 
-/** Returns "OrderMailer#receipt" for a mail of Rails, whose arguments begin with these names.
+/** Returns "OrderMailer#receipt" for a Rails mail, whose arguments begin with these names.
  * @param {Partial<Job>} job */
 export function mailName(job) {
   const stored = /** @type {any} */ (job.args ?? job.cut?.args?.start);
@@ -127,7 +127,7 @@ export function mailName(job) {
   return isMail ? `${toOneLine(list[0])}#${toOneLine(list[1])}` : undefined;
 }
 
-/** All mails of Rails have one kind, and that of a job of BullMQ is only the name of its queue.
+/** All Rails mails share one kind, and a BullMQ job's kind is only the name of its queue.
  * Their own names may be any text, so they are cut to what fits a column.
  * @param {Partial<Job> & {kind: string}} job */
 export function shownName(job) {

@@ -67,8 +67,8 @@ static bool is_letter_or_digit(struct slice text, size_t at)
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || c >= 0x80;
 }
 
-/* Whether the byte at `next` to a match continues its word. The joiners of dates, times, decimals
- * and UUIDs do so if the word goes on `beyond` them. */
+/* Whether a word continues past a match. `next` is the byte beside the match, and `beyond` is the
+ * one after that. A dash, colon or dot joins two parts into one word, as in a time or a UUID. */
 static bool continues_word(struct slice text, size_t next, size_t beyond)
 {
     bool joins = next < text.len && memchr("-:.", text.data[next], 3);
