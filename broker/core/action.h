@@ -19,7 +19,15 @@ enum topic {
     TOPIC_COUNT
 };
 
-enum rate { RATE_SUBMITTED, RATE_COMPLETED, RATE_FAILED, RATE_PARKED, RATE_COUNT };
+enum rate {
+    RATE_SUBMITTED,
+    RATE_COMPLETED,
+    RATE_FAILED,
+    RATE_PARKED,
+    RATE_RUNS,    /* of kinds and workers: runs that have ended, whatever their outcome */
+    RATE_BUSY_MS, /* of kinds and workers: the time of all runs, including those in progress */
+    RATE_COUNT
+};
 
 enum latency {
     LATENCY_WAIT,  /* from ready to handed out */
@@ -50,7 +58,6 @@ struct spans {
     } latency[LATENCY_COUNT];
 };
 
-/* A queue with its live counts, for REPLY_QUEUES. */
 /* A kind with jobs that wait only for a worker. */
 struct waiting_kind {
     struct slice kind;
@@ -58,6 +65,7 @@ struct waiting_kind {
     bool no_worker;
 };
 
+/* A queue with its live counts, for REPLY_QUEUES. */
 struct queue_view {
     struct queue_info info;
     bool full; /* it has reached its max_waiting */
@@ -69,6 +77,23 @@ struct queue_view {
     const struct spans *spans;    /* NULL unless metrics were requested */
     struct waiting_kind *waiting; /* the same */
     uint32_t waiting_count;
+};
+
+/* The jobs of one kind in one queue. */
+struct kind_view {
+    struct slice queue, kind;
+    struct lane_counts counts; /* `ready` does not include the running jobs */
+    uint64_t running;
+    struct figures figures;
+    const struct span *span;    /* of run times; NULL unless metrics were requested */
+    uint64_t completed, failed; /* attempts; only with `span` */
+};
+
+struct kind_list {
+    const struct kind_view *views; /* the busiest first */
+    uint32_t count;
+    uint32_t omitted; /* further kinds that the reader may see */
+    bool counting;    /* the counts of stored jobs are still too low */
 };
 
 /* A schedule, for people and for schedulers. */
@@ -97,6 +122,7 @@ struct action {
             uint32_t count;
             struct session *session;
         } jobs;
+        struct kind_list kinds;
         uint64_t number;  /* RESULTS_ACK */
         struct slice who; /* REPLY_WORKERS: only these; empty: all */
         struct {

@@ -26,6 +26,7 @@ static void init_containers(struct core *core)
     list_init(&core->clients);
     list_init(&core->waiting);
     list_init(&core->meters);
+    list_init(&core->kind_meters.all);
     list_init(&core->stats_asked);
     list_init(&core->log_questions);
     for (size_t i = 0; i < CLOCK_SLOTS; i++)
@@ -145,6 +146,7 @@ void core_destroy(struct core **ref)
     schedules_fini(core);
     defaults_fini(core);
     meters_fini(core);
+    kind_meters_fini(core);
     lanes_fini(core);
     limiters_fini(core);
     heap_fini(&core->due);
@@ -262,6 +264,7 @@ void core_on_tick(struct core *core, const struct event *event)
     clients_tick(core);
     idle_tick(core);
     figures_tick(core);
+    census_tick(core);
     if (core->now_ms - core->sampled_ms >= 1000) {
         core->sampled_ms = core->now_ms;
         set_aside_tick(core);
@@ -300,6 +303,7 @@ uint64_t core_next_deadline(const struct core *core)
     next = sooner(next, core->waiters_due);
     next = sooner(next, schedules_deadline(core));
     next = sooner(next, figures_deadline(core));
+    next = sooner(next, census_deadline(core));
     next = sooner(next, limiters_deadline(core));
     next = sooner(next, unblock_deadline(core));
     if (!core->open_urgent)

@@ -118,6 +118,8 @@ struct worker_view {
     const struct slice *queues, *kinds;
     const struct slot_count *queue_slots; /* one per queue, or NULL */
     uint32_t queue_count, kind_count;
+    uint64_t completed, failed, runs, run_us; /* since it joined, or the broker started */
+    struct figures figures;                   /* only rates */
 };
 /* Iterates over the sessions that match `who`, a name or the first digits of a session (empty:
  * all). *cursor starts as NULL; returns false at the end. */

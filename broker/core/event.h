@@ -127,7 +127,9 @@ struct event {
         } defaults;
         struct limit_change limit_set;
         struct {
-            bool metrics; /* also totals and histograms */
+            bool metrics;      /* also totals and histograms */
+            uint32_t kinds;    /* for KINDS: at most this many */
+            struct slice kind; /* for KINDS: only this one; empty: all */
         } queues;
         struct {
             uint64_t number;

@@ -86,7 +86,7 @@ void core_on_stored(struct core *core, const struct event *event)
     core->overdue_ms = b->overdue_ms;
     count_commit(core, b);
     uint32_t at = 0; /* figures of queues come last, and are sent after all events */
-    for (; at < b->op_count && b->ops[at].type != OP_QUEUES && !core->failed; at++)
+    for (; at < b->op_count && !op_reads_figures(&b->ops[at]) && !core->failed; at++)
         take_answer(core, &b->ops[at]);
     if (b->flow)
         unblock_on_store_report(core, b->flow);

@@ -49,19 +49,19 @@ static void forget_deleted_job(struct core *core, struct job *job)
 }
 
 /* Counts one of the job's changes as stored. `ended_run`: the change has ended a run. */
-static void count_down_pending_change(struct core *core, struct job *job, uint32_t lane,
+static void count_down_pending_change(struct core *core, struct job *job, uint32_t number,
                                       bool ended_run)
 {
     CORE_CHECK(core, job->changes > 0, "the store has answered a change that its job never had");
     job->changes--;
     if (!ended_run)
         return;
-    struct queue *queue = lane_at(core, lane)->queue;
-    queue->uncommitted_ends--;
+    struct lane *lane = lane_at(core, number);
+    lane->uncommitted_ends--;
     /* Starts that wait for a commit can make uncommitted_ends negative, but `out` includes each of
      * them. */
-    CORE_CHECK(core, (int64_t)queue->out + queue->uncommitted_ends >= 0,
-               "a queue has counted fewer ended runs than were stored");
+    CORE_CHECK(core, (int64_t)lane->out + lane->uncommitted_ends >= 0,
+               "a lane has counted fewer ended runs than were stored");
 }
 
 /* Counts a job's change as stored. After the last one, the job is placed or forgotten. */
@@ -98,9 +98,9 @@ static void count_and_publish_end(struct core *core, const struct end_row *row,
     if (row->state == JOB_STATE_COUNT)
         return;
     if (row->state == JOB_COMPLETED) {
-        struct queue *q = lane_at(core, row->lane)->queue;
-        meter_count(core, q, RATE_COMPLETED, 1);
-        meter_latency(core, q, LATENCY_TOTAL, core_us_since(core, row->created_ms));
+        struct lane *lane = lane_at(core, row->lane);
+        meter_count(core, lane, RATE_COMPLETED, 1);
+        meter_latency(core, lane->queue, LATENCY_TOTAL, core_us_since(core, row->created_ms));
     }
     if (core->watched)
         publish_job(core, topics[row->state], 0, &job->head, row->worker, row->code);

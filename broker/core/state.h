@@ -3,8 +3,8 @@
 #define BROKER_CORE_STATE_H
 
 #include "broker/core/clients/clients.h"
+#include "broker/core/jobs/kind_meter.h"
 #include "broker/core/jobs/may_start.h"
-#include "broker/core/jobs/meter.h"
 #include "broker/core/jobs/unblock.h"
 #include "broker/core/pace/pace.h"
 #include "broker/core/schedules/schedules.h"
@@ -169,12 +169,17 @@ struct core {
     uint32_t meter_count; /* of them with histograms of their own */
     uint32_t meter_slot;  /* the current histograms */
     uint32_t meter_second;
-    uint64_t meter_turn, meter_due_ms;
+    uint64_t meter_due_ms;
     struct latencies shared_latencies; /* for all queues above METER_QUEUES */
     struct meter nobodys_meter;        /* used when out of memory */
     struct spans nobodys_spans;
     struct meter_memo memos[LATENCY_COUNT];
     uint32_t oldest_from; /* lane where the next search for the oldest job begins */
+    struct kind_meters kind_meters;
+    struct { /* the store counts the jobs of each lane: see requests/kinds.c */
+        enum { CENSUS_IDLE, CENSUS_AT_STORE, CENSUS_PAUSED } phase;
+        uint64_t resume_ms;
+    } census;
 
     uint32_t watched; /* bits of enum topic */
     struct core_stats stats;
@@ -220,7 +225,7 @@ static inline bool core_watches(const struct core *core, enum topic topic)
     return (core->watched >> topic) & 1u;
 }
 
-/* ---- meter.c: activity of a queue, for people ---- */
+/* ---- meter.c, kind_meter.c: activity of queues and kinds, for people ---- */
 static inline struct meter *meter_of(struct core *core, struct queue *queue)
 {
     struct meter *m = queue->meter ? queue->meter : meter_open(core, queue);
@@ -228,10 +233,18 @@ static inline struct meter *meter_of(struct core *core, struct queue *queue)
     return m;
 }
 
-static inline void meter_count(struct core *core, struct queue *queue, enum rate rate,
-                               uint64_t count)
+static inline struct kind_meter *kind_meter_of(struct core *core, struct lane *lane)
 {
-    meter_of(core, queue)->counts[rate] += count;
+    struct kind_meter *m = lane->meter ? lane->meter : kind_meter_open(core, lane);
+    m->used_second = core->meter_second;
+    return m;
+}
+
+/* Counts for the lane's kind, and for its queue. */
+static inline void meter_count(struct core *core, struct lane *lane, enum rate rate, uint64_t count)
+{
+    meter_of(core, lane->queue)->rates.counts[rate] += count;
+    kind_meter_of(core, lane)->rates.counts[rate] += count;
 }
 
 static inline void meter_latency(struct core *core, struct queue *queue, enum latency latency,

@@ -398,6 +398,14 @@ struct op {
             uint32_t count;
         } queues;
         struct {
+            struct lane_info *infos; /* out */
+            uint32_t count;
+            bool counting; /* out: the census is not complete, so the counts are too low */
+        } lanes;
+        struct {
+            bool complete; /* out */
+        } census;
+        struct {
             struct slice queue, after, only;
             bool limited;
             uint32_t limit;

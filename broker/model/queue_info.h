@@ -1,4 +1,4 @@
-/* queue_info.h: what the store knows of a queue. */
+/* queue_info.h: what the store knows of a queue and its lanes. */
 #ifndef BROKER_MODEL_QUEUE_INFO_H
 #define BROKER_MODEL_QUEUE_INFO_H
 
@@ -22,6 +22,16 @@ static inline uint64_t queue_waiting(const struct queue_counters *c)
 {
     return c->ready + c->scheduled + c->blocked;
 }
+
+/* A lane's part of the current numbers in queue_counters. */
+struct lane_counts {
+    uint64_t ready, scheduled, parked, blocked, failing;
+};
+
+struct lane_info {
+    uint32_t lane;
+    struct lane_counts counts;
+};
 
 struct queue_info {
     struct slice name;

@@ -30,11 +30,6 @@ static struct slice watch_text(const struct watch *watch)
     return slice_of(watch->text, watch->len);
 }
 
-static bool starts_with(struct slice text, struct slice prefix)
-{
-    return text.len >= prefix.len && slice_eq(slice_of(text.data, prefix.len), prefix);
-}
-
 void watchlist_add(struct watchlist *w, struct slice prefix)
 {
     w->version++;
@@ -71,7 +66,7 @@ bool watchlist_covers(const struct watchlist *w, struct slice topic)
     if (w->untracked)
         return true;
     for (uint32_t i = 0; i < w->count; i++) {
-        if (starts_with(topic, watch_text(&w->items[i])))
+        if (slice_begins_with(topic, watch_text(&w->items[i])))
             return true;
     }
     return false;
@@ -81,9 +76,9 @@ bool watchlist_covers(const struct watchlist *w, struct slice topic)
 static bool kind_watched(const struct feed_kind *kind, struct slice prefix)
 {
     struct slice name = slice_str(kind->name);
-    if (starts_with(name, prefix))
+    if (slice_begins_with(name, prefix))
         return true;
-    return kind->has_queue && starts_with(prefix, name) && prefix.data[name.len] == '.';
+    return kind->has_queue && slice_begins_with(prefix, name) && prefix.data[name.len] == '.';
 }
 
 uint32_t watchlist_mask(const struct watchlist *w, const struct feed_kind *kinds, uint32_t count)

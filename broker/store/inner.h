@@ -6,6 +6,7 @@
 
 #include "broker/store/job_map.h"
 #include "broker/store/store.h"
+#include "broker/store/tables/census.h"
 #include "broker/store/tables/history.h"
 #include "broker/store/tables/page.h"
 #include "broker/store/tables/record.h"
@@ -30,6 +31,7 @@ struct lane {
     struct queue *queue;
     uint16_t priorities;
     uint64_t rows;
+    struct lane_counts counts; /* of the jobs that the census has passed */
     struct history_name queue_in_history, kind_in_history;
     const struct history_label *label; /* of its last finished job, or NULL */
 };
@@ -105,6 +107,7 @@ struct store {
     struct job_map job_map;
     struct deadlines deadlines;
     struct mixed_groups mixed;
+    struct lane_census census;
 
     /* for the current transaction */
     uint64_t now_ms;

@@ -75,6 +75,8 @@ static uint64_t needs(const struct msg *request)
                (request->list.batch.len ? CAN_BATCHES : 0) |
                (request->list.whole_words ? CAN_WHOLE_WORDS : 0) |
                (needs_list_count(&request->list) ? CAN_LIST_COUNT : 0);
+    case MSG_QUEUES:
+        return request->queues.kinds ? CAN_KINDS : 0;
     case MSG_WORKERS:
         return request->workers.lost ? CAN_FAILING : 0;
     case MSG_CANCEL:

@@ -79,6 +79,9 @@ struct ask ask_pause_rest(const char *queue, int error);
 /* Send it with `dry_run` first, so that no broker deletes its part while another refuses. */
 struct ask ask_queue_delete(const char *queue, bool dry_run);
 struct ask ask_queues(void);
+/* Asks each broker for its `most` busiest kinds, 1 to KINDS_PER_REPLY. `within` limits them to
+ * those queues, and `kind` to that one; NULL allows all. */
+struct ask ask_kinds(uint32_t most, const struct access *within, const char *kind);
 struct ask ask_workers(void);
 /* Builds the request of `muster workers drain` or, if `drained` is false, of `muster workers
  * resume`. */

@@ -518,6 +518,14 @@ struct ask ask_queues(void)
     return (struct ask){.request.type = MSG_QUEUES, .whom = ASK_CONNECTED, .how.by = merge_lists};
 }
 
+struct ask ask_kinds(uint32_t most, const struct access *within, const char *kind)
+{
+    struct ask a = ask_queues();
+    a.request.queues =
+        (struct msg_queues){.kinds = most, .queues = queues_of(within), .kind = slice_str(kind)};
+    return a;
+}
+
 int muster_queues(muster_client_t *client, uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     struct ask a = ask_queues();

@@ -56,6 +56,7 @@
 #define SCHEDULES_PER_PUT      512
 #define SCHEDULES_PAGE         1000
 #define LEDGER_PAGE            1000
+#define KINDS_PER_REPLY        1000
 #define LANES_MAX              100000
 #define LANE_NUMBER_MAX        0xffffff /* a larger number in the store means damage */
 #define DEFAULTS_MAX           1000     /* kinds and queues with defaults of their own */

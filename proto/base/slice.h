@@ -43,6 +43,11 @@ static inline bool slice_is(struct slice a, const char *text)
     return slice_eq(a, slice_str(text));
 }
 
+static inline bool slice_begins_with(struct slice text, struct slice start)
+{
+    return text.len >= start.len && slice_eq(slice_of(text.data, start.len), start);
+}
+
 /* A copy that ends with NUL and that the caller frees; NULL when out of memory. */
 static inline char *slice_dup(struct slice s)
 {

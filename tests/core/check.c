@@ -320,12 +320,19 @@ static bool queues_check(const struct core *core, const struct totals *t, bool i
     size_t cursor = 0;
     for (const struct queue *q; (q = strmap_next(&core->queues, &cursor));) {
         out += q->out;
-        MUST(!idle || q->uncommitted_ends == 0,
-             "%lld ends of runs are not committed, but nothing is on its way",
-             (long long)q->uncommitted_ends);
-        MUST((int64_t)q->out + q->uncommitted_ends >= 0,
-             "%llu jobs run, and %lld ends are not committed", ull(q->out),
-             (long long)q->uncommitted_ends);
+        uint64_t of_lanes = 0;
+        LIST_FOREACH (it, &q->lanes) {
+            const struct lane *lane = CONTAINER_OF(it, const struct lane, link);
+            of_lanes += lane->out;
+            MUST(!idle || lane->uncommitted_ends == 0,
+                 "%lld ends of runs are not committed, but nothing is on its way",
+                 (long long)lane->uncommitted_ends);
+            MUST((int64_t)lane->out + lane->uncommitted_ends >= 0,
+                 "%llu jobs run, and %lld ends are not committed", ull(lane->out),
+                 (long long)lane->uncommitted_ends);
+        }
+        MUST(of_lanes == q->out, "a queue runs %llu jobs, and its lanes %llu", ull(q->out),
+             ull(of_lanes));
     }
     MUST(out == t->running, "%llu jobs run, not %llu", ull(t->running), ull(out));
     return true;

@@ -69,6 +69,7 @@ static void count_step_cases(const struct batch *b, const struct op *op, bool cr
 void cases_count_batch(const struct batch *b, bool crashes)
 {
     for (const struct op *op = b->ops; op < b->ops + b->op_count; op++) {
+        COUNT_CASE(census_slice, op->type == OP_CENSUS && !op->census.complete);
         if (op->type == OP_STEP)
             count_step_cases(b, op, crashes);
         if (op->type == OP_SUBMIT && op->result == 0)

@@ -169,6 +169,7 @@ void disk_open(struct boot *ret)
     options.now_ms = process_wall_ms(world.broker);
     options.retain_jobs = world.plan.forgets ? FEW_JOBS : options.retain_jobs;
     options.transaction_bytes = world.plan.transaction_bytes;
+    options.census_rows = world.plan.census_rows;
     if (disk.store)
         (void)store_detach(&disk.store);
     disk.count = disk.durable = disk.committing = 0;

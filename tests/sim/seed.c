@@ -87,6 +87,7 @@ static void choose_cluster_and_buffer_sizes(struct seed_plan *p)
         p->uncommitted_max = 500;
     if (chance(30)) /* commits are split wherever that is allowed */
         p->transaction_bytes = 1;
+    p->census_rows = 1 + random_index(4);
 }
 
 /* Few seeds have slow links, since large jobs take long to simulate. A long heartbeat would need
@@ -145,6 +146,7 @@ static const struct happening {
 } happenings[] = {
     {36, 0, false, submit_random_jobs},
     {8, 0, false, send_random_question},
+    {6, 0, false, ask_for_kinds_and_queues},
     {1, 0, false, restart_client},
     {2, 0, true, worker_resize_randomly},
     {16, FEATURE_BIT(orders), false, send_random_order},

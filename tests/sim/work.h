@@ -30,6 +30,7 @@ struct slice submits_random_batch_filter(void);
 /* work_requests.c */
 void requests_init(void);
 void send_random_question(struct process *client);
+void ask_for_kinds_and_queues(struct process *client);
 void send_random_order(struct process *client);
 /* Soon asks to retry the job from the start, with or without new keys. */
 void requests_schedule_restart(uint64_t id);

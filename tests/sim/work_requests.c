@@ -67,6 +67,14 @@ void send_random_question(struct process *client)
     client_send_request(client, &m, 0, NULL);
 }
 
+/* The model compares the two answers if they come from the same batch. */
+void ask_for_kinds_and_queues(struct process *client)
+{
+    struct msg kinds = {.type = MSG_QUEUES, .queues = {.kinds = 10, .metrics = chance(30)}};
+    client_send_request(client, &kinds, 0, NULL);
+    client_send_request(client, &(struct msg){.type = MSG_QUEUES}, 0, NULL);
+}
+
 /* ---- orders ---- */
 
 static void remember_cancel_cursor(const muster_reply_t *reply)

@@ -76,12 +76,12 @@ struct seed_plan {
     bool watched;     /* the feed has a subscriber */
     bool forgets;     /* the history keeps only a few jobs */
     uint64_t lease_ms, restart_grace_ms;
-    uint64_t max_silence_ms;                /* the broker's setting; 0: the lease */
-    uint64_t window_bytes, uncommitted_max; /* as in core_options; 0: the default */
-    uint64_t transaction_bytes;             /* as in store_options */
-    uint32_t out_max, due_resident;         /* as in core_options; 0: the default */
-    uint64_t bytes_per_pace;                /* the bandwidth of the slowest link */
-    uint32_t large_args, large_results;     /* extra bytes in some jobs, if links are slow */
+    uint64_t max_silence_ms;                 /* the broker's setting; 0: the lease */
+    uint64_t window_bytes, uncommitted_max;  /* as in core_options; 0: the default */
+    uint64_t transaction_bytes, census_rows; /* as in store_options */
+    uint32_t out_max, due_resident;          /* as in core_options; 0: the default */
+    uint64_t bytes_per_pace;                 /* the bandwidth of the slowest link */
+    uint32_t large_args, large_results;      /* extra bytes in some jobs, if links are slow */
     bool hides_bytes; /* kernels do not report the bytes that a socket has received */
 };
 

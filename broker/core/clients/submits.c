@@ -376,7 +376,7 @@ static void place_all(struct core *core, struct band *band, const struct op *op)
         }
         args += len;
     }
-    meter_count(core, band->lane->queue, RATE_SUBMITTED, placed);
+    meter_count(core, band->lane, RATE_SUBMITTED, placed);
     core->stats.jobs_submitted += placed;
     window_fill(core, band);
 }

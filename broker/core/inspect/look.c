@@ -67,7 +67,12 @@ bool core_worker_next(const struct core *core, const void **cursor, struct slice
         .queue_slots = s->queue_slots,
         .queue_count = s->queue_count,
         .kind_count = s->kind_count,
+        .completed = s->rates.counts[RATE_COMPLETED],
+        .failed = s->rates.counts[RATE_FAILED],
+        .runs = s->rates.counts[RATE_RUNS],
+        .run_us = s->run_us,
     };
+    rates_read(core, &s->rates, &ret->figures);
     *cursor = s;
     return true;
 }

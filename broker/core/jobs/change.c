@@ -57,7 +57,7 @@ static struct op *update(struct core *core, struct job *job, uint64_t old_seq, b
 {
     struct op *op = core_op(core, OP_UPDATE);
     op->update.ran = ran;
-    lane_at(core, job->head.lane)->queue->uncommitted_ends += ran;
+    lane_at(core, job->head.lane)->uncommitted_ends += ran;
     op->update.head = job->head;
     if (job->head.state == JOB_RUNNING)
         op->update.head.state = JOB_READY;
@@ -146,7 +146,7 @@ static void fill_row(struct core *core, struct job *job, struct end_row *row)
         row->doubt = job->place == PLACE_DOUBT;
         unblock_on_job_change(core, job);
     }
-    lane_at(core, job->head.lane)->queue->uncommitted_ends += row->ran;
+    lane_at(core, job->head.lane)->uncommitted_ends += row->ran;
     row->job = job;
     job->changes++;
     job->batch = core->batch_last;
@@ -179,7 +179,7 @@ static bool give_up(struct core *core, struct job *job, enum attempt_outcome out
     if (job->spec->on_failure.len && !end->handled &&
         !failure_handler_submit(core, job, end->code, end->message, false))
         return false;
-    meter_count(core, lane_at(core, job->head.lane)->queue, RATE_PARKED, 1);
+    meter_count(core, lane_at(core, job->head.lane), RATE_PARKED, 1);
     bool discards = job->spec->discard_failed || end->discard;
     if (discards)
         discard(core, job, outcome, end, cause);
@@ -209,7 +209,7 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
     failures_forgive(&job->head, job->spec->max_attempts);
     park = park || job_used_attempts(&job->head) + 1 >= job->spec->max_attempts;
     struct slice worker = worker_of(core, job, end);
-    meter_count(core, lane_at(core, job->head.lane)->queue, RATE_FAILED, 1);
+    meters_count_failure(core, job);
     if (park && give_up(core, job, outcome, end, CAUSE_FAILED)) {
         publish_job(core, TOPIC_JOB_FAILED, job->batch, &told, worker, end->code);
         return;
@@ -244,7 +244,7 @@ void change_snooze(struct core *core, struct job *job, const struct run_end *end
         return;
     if (end->failed) {
         failures_add_uncounted(&job->head, job->spec->max_attempts);
-        meter_count(core, lane_at(core, job->head.lane)->queue, RATE_FAILED, 1);
+        meters_count_failure(core, job);
     }
     enum attempt_outcome outcome = end->failed ? ATTEMPT_FAILED : ATTEMPT_SNOOZED;
     /* A requeue may repeat for hours, and would push the job's failures out of its history. */

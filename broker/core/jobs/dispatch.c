@@ -8,9 +8,15 @@
 /* Beyond this many bytes of unsent jobs, no more args are read. */
 #define UNSENT_BYTES_MAX (16u << 20)
 
+static void count_out(struct lane *lane, int change)
+{
+    lane->out += (uint64_t)change;
+    lane->queue->out += (uint64_t)change;
+}
+
 void take_slot(struct core *core, struct job *job, struct session *s)
 {
-    const struct lane *lane = lane_at(core, job->head.lane);
+    struct lane *lane = lane_at(core, job->head.lane);
     window_leave(core, job);
     job->place = PLACE_OUT;
     job->session = s;
@@ -19,11 +25,12 @@ void take_slot(struct core *core, struct job *job, struct session *s)
     job->prefetched = s->out >= s->slots;
     job->granted_ms = core_serving_ms(core);
     job->started_wall_ms = core->wall_ms;
+    job->ticks_running = 0;
     list_push_back(&s->jobs, &job->link);
     s->out++;
     session_count_slot(s, lane->queue, 1);
     core->out++;
-    lane->queue->out++;
+    count_out(lane, 1);
     lane_update_limiter_usage(core, lane, LIMITED_TAKES_SLOT);
     run_clock_add(core, job);
     if (job_is_suspect(job))
@@ -38,10 +45,10 @@ void grant(struct core *core, struct job *job, struct session *s)
 
 void grant_stopping(struct core *core, struct job *job)
 {
-    struct queue *queue = lane_at(core, job->head.lane)->queue;
+    struct lane *lane = lane_at(core, job->head.lane);
     CORE_CHECK(core, job->place == PLACE_OUT, "a job that does not run was to be stopped");
-    CORE_CHECK(core, queue->out > 0, "a queue has counted fewer running jobs than it has");
-    queue->out--;
+    CORE_CHECK(core, lane->out > 0, "a lane has counted fewer running jobs than it has");
+    count_out(lane, -1);
     job->place = PLACE_STOPPING;
 }
 
@@ -55,27 +62,27 @@ static void grant_unsent(struct core *core, struct job *job, struct session *s)
     core->unsent_bytes += job->flight_reserved;
     if (!job->blob)
         s->args_batch = core->batch_last;
-    lane_at(core, job->head.lane)->queue->uncommitted_ends--;
+    lane_at(core, job->head.lane)->uncommitted_ends--;
 }
 
 static void end_unsent(struct core *core, struct job *job, enum limited_step step)
 {
-    const struct lane *lane = lane_at(core, job->head.lane);
+    struct lane *lane = lane_at(core, job->head.lane);
     if (core->unsent_bytes >= UNSENT_BYTES_MAX)
         core->dispatch_wanted = true;
     core->unsent_bytes -= job->flight_reserved;
     job->unsent = false;
-    lane->queue->uncommitted_ends++;
+    lane->uncommitted_ends++;
     lane_update_limiter_usage(core, lane, step);
 }
 
 void ungrant(struct core *core, struct job *job)
 {
-    const struct lane *lane = lane_at(core, job->head.lane);
+    struct lane *lane = lane_at(core, job->head.lane);
     CORE_CHECK(core, job->session->out > 0 && core->out > 0,
                "fewer jobs were counted at workers than there are");
-    CORE_CHECK(core, job->place == PLACE_STOPPING || lane->queue->out > 0,
-               "a queue has counted fewer running jobs than it has");
+    CORE_CHECK(core, job->place == PLACE_STOPPING || lane->out > 0,
+               "a lane has counted fewer running jobs than it has");
     CORE_CHECK(core, !job->suspect || job->session->suspects > 0,
                "a session has counted fewer suspects than it has");
     list_remove(&job->link);
@@ -89,7 +96,7 @@ void ungrant(struct core *core, struct job *job)
         drain_tell(core, job->session, job->session->batch);
     core->dispatch_wanted = true; /* a slot is free, even if there was credit before */
     if (job->place == PLACE_OUT)
-        lane->queue->out--;
+        count_out(lane, -1);
     lane_update_limiter_usage(core, lane, LIMITED_FREES_SLOT);
     if (job->unsent) {
         start_failures_end_trial_pause(core, job->session, job);

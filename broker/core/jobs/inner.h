@@ -87,6 +87,12 @@ struct action *publish_job(struct core *core, enum topic topic, uint64_t after,
 struct action *publish_worker(struct core *core, enum topic topic, uint64_t after,
                               struct slice name);
 
+/* Whether the operation reads the figures of queues or kinds, which come last in a batch. */
+static inline bool op_reads_figures(const struct op *op)
+{
+    return op->type == OP_QUEUES || op->type == OP_LANES;
+}
+
 /* A request of a client, or of the core itself, that waits for the store to read its data. */
 struct request {
     uint8_t type;     /* enum event_type */
@@ -94,7 +100,7 @@ struct request {
     bool reread;      /* the jobs changed while they were being read */
     uint8_t action;   /* PARKED: enum parked_action */
     bool more;        /* for PARKED by filter: there is more after this slice */
-    bool metrics;     /* QUEUES: with totals and histograms */
+    bool metrics;     /* QUEUES and KINDS: with totals and histograms */
     bool whole;       /* the sender's key is for all queues; otherwise use request_may_access() */
     uint64_t after;   /* for LOG: number of bytes that are already known */
     uint32_t attempt; /* for LOG: the number of the attempt; 0: the newest */
@@ -105,7 +111,8 @@ struct request {
     uint32_t schedule;                 /* set if the runs of this schedule are read */
     struct slice effects; /* enum order_effect of each job, while an order is carried out */
     uint32_t preview;     /* as in GET */
-    uint64_t counted, count_max, count_until_ms; /* for a LIST that counts */
+    uint64_t counted, count_max, count_until_ms; /* for a LIST that counts; KINDS has count_max */
+    struct slice kind;                           /* for KINDS: only this one; empty: all */
     struct slice step;                           /* for GET: the step whose value is wanted whole */
     bool unless_running; /* for CANCEL: jobs that a worker may have are left alone */
     struct list asked;   /* for STATS: in core->stats_asked until it is answered */

@@ -46,6 +46,7 @@ struct job {
     uint64_t flight_offset; /* where it ends among the bytes sent to its session; 0: not sent */
     uint32_t changes;       /* number of operations on it that are being stored */
     uint32_t own_bytes;     /* in a window: its memory, not counting its blob */
+    uint32_t ticks_running; /* ticks of the meters, a second apart, that have found it in a slot */
     uint8_t place;          /* enum place */
     bool prefetched;        /* granted in addition to the free slots; its loss does not count */
     bool unsent;            /* granted, but JOBS waits for a commit or for its args */

@@ -305,6 +305,7 @@ void lane_drop(struct core *core, struct lane *lane)
         list_remove(&band->touched_link);
         list_remove(&band->hunger_link);
     }
+    kind_meter_close(core, lane);
     list_remove(&lane->link);
     list_remove(&lane->of_kind);
     strmap_remove(&core->lanes_by_name, lane->key);

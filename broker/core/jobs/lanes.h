@@ -10,6 +10,7 @@
 #include "proto/base/list.h"
 #include "proto/base/map.h"
 
+struct kind_meter;
 struct limiter;
 struct session;
 
@@ -18,17 +19,16 @@ struct queue {
     bool exists;       /* stored; otherwise a worker has named it, but nothing was submitted yet */
     bool paused;
     struct list lanes;
-    struct list late;         /* its jobs in PLACE_LATE, in the order in which they became due */
-    struct list late_link;    /* in core->late_queues, if there are any */
-    struct heap open;         /* bands whose first job may be handed out, by (priority, seq) */
-    uint64_t out;             /* number of running jobs */
-    uint32_t named;           /* sessions that name it; if not stored, it goes with the last */
-    int64_t uncommitted_ends; /* ended runs that are not durable, minus those granted so */
-    uint64_t batch;           /* the last batch that changed it */
-    struct limiter *limiter;  /* NULL: it has no limit and no hold */
-    uint64_t holds;           /* that its jobs have asked for since the start */
-    struct meter *meter;      /* rates and latencies; NULL: nothing happened lately */
-    struct spans *spans;      /* latencies since the start, for metrics; NULL: none */
+    struct list late;        /* its jobs in PLACE_LATE, in the order in which they became due */
+    struct list late_link;   /* in core->late_queues, if there are any */
+    struct heap open;        /* bands whose first job may be handed out, by (priority, seq) */
+    uint64_t out;            /* number of running jobs */
+    uint32_t named;          /* sessions that name it; if not stored, it goes with the last */
+    uint64_t batch;          /* the last batch that changed it */
+    struct limiter *limiter; /* NULL: it has no limit and no hold */
+    uint64_t holds;          /* that its jobs have asked for since the start */
+    struct meter *meter;     /* rates and latencies; NULL: nothing happened lately */
+    struct spans *spans;     /* latencies since the start, for metrics; NULL: none */
 };
 
 /* The waiting jobs of a lane with the same priority. Those up to `edge` that have not been handed
@@ -72,7 +72,10 @@ struct lane {
     struct limiter *limiter;            /* of its kind, or NULL */
     struct list of_kind;                /* in limiter->lanes */
     struct band *bands[PRIORITY_COUNT]; /* created when needed */
-    uint32_t servers;                   /* number of sessions that would take its jobs */
+    struct kind_meter *meter;           /* NULL: nothing happened lately */
+    uint64_t out;                       /* its part of queue->out */
+    int64_t uncommitted_ends; /* ended runs that are not durable, minus those granted so */
+    uint32_t servers;         /* number of sessions that would take its jobs */
     uint32_t open_breakers[BREAKER_TYPES]; /* how many of them get only trials of its kind */
     uint16_t stored;                       /* bits of priorities that had rows at the start */
     uint64_t oldest_ms; /* ready time of the backlog's first job, if known; 0: none */
@@ -87,6 +90,13 @@ struct lane {
     uint64_t completed;                       /* runs since the lane was created */
     uint64_t proven_ms; /* serving clock: the latest grant of a run that has completed */
 };
+
+/* The number of running jobs that people see. To somebody who follows the events, a run has ended
+ * only when that is durable. */
+static inline uint64_t lane_running(const struct lane *lane)
+{
+    return (uint64_t)((int64_t)lane->out + lane->uncommitted_ends);
+}
 
 /* The number of the lane's servers whose hosts can start its kind. */
 static inline uint32_t lane_starters(const struct lane *lane)

@@ -5,8 +5,6 @@
 
 #include "broker/core/jobs/inner.h"
 
-#define IDLE_S 100 /* an unused meter is removed after this time */
-
 static uint32_t second_of(const struct core *core)
 {
     return (uint32_t)(core->now_ms / 1000);
@@ -59,11 +57,11 @@ void meter_look(struct core *core, struct queue *queue, enum latency latency, ui
 {
     struct histogram *h = &meter_of(core, queue)->latencies->slots[core->meter_slot][latency];
     struct span *span = span_of(core, queue, latency);
-    size_t bound = 0;
+    uint32_t bucket = histogram_bucket(us), bound = 0;
     while (bound < SPAN_BOUNDS && us > (uint64_t)span_bounds_ms[bound] * 1000)
         bound++;
-    core->memos[latency] = (struct meter_memo){queue, us, &h->counts[histogram_bucket(us)],
-                                               &span->counts[bound], &span->sum_us};
+    core->memos[latency] = (struct meter_memo){
+        queue, us, bucket, bound, &h->counts[bucket], &span->counts[bound], &span->sum_us};
 }
 
 void meter_forget(struct core *core, struct queue *queue)
@@ -82,50 +80,52 @@ void meters_fini(struct core *core)
     }
 }
 
-/* Records these counts as the start of all seconds and tens of seconds that have begun since the
- * last tick. */
-static void mark(struct meter *m, uint32_t from, uint32_t to)
+void rates_mark(struct rates *rates, uint32_t from, uint32_t to)
 {
     uint32_t first = to - from > METER_TENS * 10 ? to - METER_TENS * 10 : from;
     for (uint32_t s = first + 1; s <= to; s++) {
         for (int r = 0; r < RATE_COUNT; r++) {
-            m->seconds[s % METER_SECONDS][r] = (uint32_t)m->counts[r];
+            rates->seconds[s % METER_SECONDS][r] = (uint32_t)rates->counts[r];
             if (s % 10 == 0)
-                m->tens[s / 10 % METER_TENS][r] = (uint32_t)m->counts[r];
+                rates->tens[s / 10 % METER_TENS][r] = (uint32_t)rates->counts[r];
         }
     }
 }
 
-static void clear_slots(struct latencies *l, uint64_t from, uint64_t to)
+void meter_clear_slots(void *slots, size_t slot_bytes, uint32_t from, uint32_t to)
 {
-    uint64_t first = to - from > METER_SLOTS ? to - METER_SLOTS : from;
-    for (uint64_t slot = first + 1; slot <= to; slot++)
-        memset(l->slots[slot % METER_SLOTS], 0, sizeof l->slots[0]);
+    uint32_t turn = to / METER_SLOT_S, begun = turn - from / METER_SLOT_S;
+    for (uint32_t i = 0; i < begun && i < METER_SLOTS; i++)
+        memset((char *)slots + (turn - i) % METER_SLOTS * slot_bytes, 0, slot_bytes);
+}
+
+static void clear_latencies(struct latencies *l, uint32_t from, uint32_t to)
+{
+    meter_clear_slots(l->slots, sizeof l->slots[0], from, to);
 }
 
 void meters_tick(struct core *core)
 {
     uint32_t before = core->meter_second, now = second_of(core);
-    uint64_t slot_before = core->meter_turn, slot = core->now_ms / METER_SLOT_MS;
     core->meter_second = now;
-    core->meter_turn = slot;
-    core->meter_slot = (uint32_t)(slot % METER_SLOTS);
+    core->meter_slot = now / METER_SLOT_S % METER_SLOTS;
     core->meter_due_ms = (uint64_t)now * 1000 + 1000;
     memset(core->memos, 0, sizeof core->memos);
-    clear_slots(&core->shared_latencies, slot_before, slot);
+    clear_latencies(&core->shared_latencies, before, now);
     LIST_FOREACH_SAFE (it, &core->meters) {
         struct meter *m = CONTAINER_OF(it, struct meter, link);
-        mark(m, before, now);
+        rates_mark(&m->rates, before, now);
         if (m->latencies != &core->shared_latencies)
-            clear_slots(m->latencies, slot_before, slot);
+            clear_latencies(m->latencies, before, now);
         else if (core->meter_count < METER_QUEUES)
             take_latencies(core, m);
         if (m->used)
             m->idle_since = before;
         m->used = false;
-        if (now - m->idle_since > IDLE_S)
+        if (now - m->idle_since > METER_IDLE_S)
             close_meter(core, m);
     }
+    kind_meters_tick(core, before);
 }
 
 /* ---- reading ---- */
@@ -144,19 +144,19 @@ static uint64_t recent_second(const struct core *core)
 
 uint32_t meter_recent_count(struct core *core, struct queue *queue, enum rate rate)
 {
-    const struct meter *m = meter_of(core, queue);
-    return (uint32_t)m->counts[rate] - m->seconds[recent_second(core) % METER_SECONDS][rate];
+    const struct rates *r = &meter_of(core, queue)->rates;
+    return (uint32_t)r->counts[rate] - r->seconds[recent_second(core) % METER_SECONDS][rate];
 }
 
-static void read_rates(const struct core *core, const struct meter *m, struct figures *ret)
+void rates_read(const struct core *core, const struct rates *rates, struct figures *ret)
 {
     uint64_t recent = recent_second(core), ten = core->meter_second / 10;
     uint64_t minute = ten >= METER_TENS - 1 ? ten - (METER_TENS - 1) : 0;
     for (int r = 0; r < RATE_COUNT; r++) {
         ret->per_s[r] +=
-            rate(core, m->counts[r], m->seconds[recent % METER_SECONDS][r], recent * 1000);
+            rate(core, rates->counts[r], rates->seconds[recent % METER_SECONDS][r], recent * 1000);
         ret->per_s_1m[r] +=
-            rate(core, m->counts[r], m->tens[minute % METER_TENS][r], minute * 10000);
+            rate(core, rates->counts[r], rates->tens[minute % METER_TENS][r], minute * 10000);
     }
 }
 
@@ -167,14 +167,18 @@ static void add_latencies(const struct latencies *from, struct histogram to[LATE
             histogram_add(&to[l], &from->slots[slot][l]);
 }
 
+struct quantiles meter_quantiles(const struct histogram *h)
+{
+    return (struct quantiles){.count = histogram_total(h),
+                              .us_p50 = histogram_quantile(h, 500),
+                              .us_p95 = histogram_quantile(h, 950),
+                              .us_p99 = histogram_quantile(h, 990)};
+}
+
 static void read_latencies(const struct histogram from[LATENCY_COUNT], struct figures *ret)
 {
-    for (int l = 0; l < LATENCY_COUNT; l++) {
-        ret->latency[l].count = histogram_total(&from[l]);
-        ret->latency[l].us_p50 = histogram_quantile(&from[l], 500);
-        ret->latency[l].us_p95 = histogram_quantile(&from[l], 950);
-        ret->latency[l].us_p99 = histogram_quantile(&from[l], 990);
-    }
+    for (int l = 0; l < LATENCY_COUNT; l++)
+        ret->latency[l] = meter_quantiles(&from[l]);
 }
 
 void meter_read(const struct core *core, const struct queue *queue, struct figures *ret)
@@ -184,7 +188,7 @@ void meter_read(const struct core *core, const struct queue *queue, struct figur
     *ret = (struct figures){0};
     if (!m)
         return;
-    read_rates(core, m, ret);
+    rates_read(core, &m->rates, ret);
     if (m->latencies == &core->shared_latencies)
         return;
     add_latencies(m->latencies, sum);
@@ -198,7 +202,7 @@ void core_get_figures(const struct core *core, struct figures *ret)
     add_latencies(&core->shared_latencies, sum);
     LIST_FOREACH (it, &core->meters) {
         const struct meter *m = CONTAINER_OF(it, const struct meter, link);
-        read_rates(core, m, ret);
+        rates_read(core, &m->rates, ret);
         if (m->latencies != &core->shared_latencies)
             add_latencies(m->latencies, sum);
     }

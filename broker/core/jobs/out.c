@@ -226,7 +226,7 @@ static void asks_last(struct core *core, struct batch *b)
     uint32_t kept = 0, asks = 0;
     struct op *last = core_memory(core, b->number, b->op_count * sizeof *last);
     for (uint32_t i = 0; last && i < b->op_count; i++) {
-        if (b->ops[i].type == OP_QUEUES)
+        if (op_reads_figures(&b->ops[i]))
             last[asks++] = b->ops[i];
         else
             b->ops[kept++] = b->ops[i];

@@ -5,6 +5,7 @@
 
 #include "broker/core/jobs/flight.h"
 #include "broker/core/jobs/lanes.h"
+#include "broker/core/jobs/meter.h"
 #include "proto/model/unresponsive_processes.h"
 
 struct session_queue {
@@ -92,6 +93,8 @@ struct session {
     uint32_t grant_count;
     size_t grant_bytes;
     struct symptoms symptoms;
+    struct rates rates;
+    uint64_t run_us;         /* of the runs that have ended there */
     struct held held;        /* while the parts of a HELLO arrive */
     uint64_t hello_pending;  /* number of the HELLO whose parts are arriving; 0: none */
     uint64_t hello_ignored;  /* number of a HELLO for which there was no room; 0: none */

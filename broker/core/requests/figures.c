@@ -206,8 +206,6 @@ void core_on_workers(struct core *core, const struct event *e)
         core_emit(core, ACT_REPLY_WORKERS, e->route, e->request);
 }
 
-/* To somebody who follows the events, a run has ended only when that is durable. Until then, it
- * counts as running. */
 static void fill_queue(struct core *core, struct queue_view *view, const struct queue_info *info,
                        bool metrics)
 {
@@ -216,17 +214,18 @@ static void fill_queue(struct core *core, struct queue_view *view, const struct 
     if (!q)
         return;
     view->info.paused = q->paused;
-    uint64_t running = (uint64_t)((int64_t)q->out + q->uncommitted_ends);
-    uint64_t ready = info->counters.ready;
+    uint64_t running = 0, ready = info->counters.ready;
+    size_t lanes = 1;
+    LIST_FOREACH (it, &q->lanes) {
+        running += lane_running(CONTAINER_OF(it, const struct lane, link));
+        lanes++;
+    }
     view->running = running;
     meter_read(core, q, &view->figures);
     view->info.counters.ready = ready > running ? ready - running : 0;
     uint32_t max_waiting = q->limiter ? q->limiter->row.limit.max_waiting : 0;
     view->full = max_waiting && queue_waiting(&view->info.counters) >= max_waiting;
     view->holds = q->holds;
-    size_t lanes = 1;
-    LIST_FOREACH (it, &q->lanes)
-        lanes++;
     view->waiting = metrics ? core_memory(core, 0, lanes * sizeof *view->waiting) : NULL;
     fill_ages(core, q, view);
 }

@@ -19,6 +19,10 @@ bool apply_order_to_job(struct core *core, const struct request *request,
 void figures_tick(struct core *core);
 uint64_t figures_deadline(const struct core *core);
 
+/* ---- kinds.c ---- */
+void census_tick(struct core *core);
+uint64_t census_deadline(const struct core *core);
+
 /* ---- logs.c: logs of jobs, for people ---- */
 /* Replies to a LOG, after the store has read the job. */
 void reply_with_stored_log(struct core *core, const struct request *request, struct job_view *view);

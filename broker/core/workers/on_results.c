@@ -226,13 +226,14 @@ static void completed(struct core *core, struct results *r, struct job *job, uin
 }
 
 /* Call this before the job changes its place. */
-static void measure(struct core *core, const struct event *e, const struct job *job, uint32_t at)
+static void measure(struct core *core, const struct results *r, const struct job *job, uint32_t at)
 {
+    const struct event *e = r->e;
     uint64_t us = e->results.run_us.len > 0 ? slice_u32_at(e->results.run_us, at) : UINT32_MAX;
     /* missing, or longer than the message can express: 71 minutes */
     if (us == UINT32_MAX && job->started_wall_ms)
         us = core_us_since(core, job->started_wall_ms);
-    meter_latency(core, lane_at(core, job->head.lane)->queue, LATENCY_RUN, us);
+    meters_count_run(core, job, r->s, us);
 }
 
 static void one(struct core *core, struct results *r, uint32_t at)
@@ -267,13 +268,15 @@ static void one(struct core *core, struct results *r, uint32_t at)
     } else if (refused) {
         result_stale(core, refused, id, run);
     } else if (outcome == OUTCOME_COMPLETED && job->place == PLACE_OUT) {
-        measure(core, e, job, at);
+        measure(core, r, job, at);
+        r->s->rates.counts[RATE_COMPLETED]++;
         completed(core, r, job, at, result);
     } else {
         struct run_end end = run_end_of(e, at, result);
         end.worker = r->worker;
         if (end.ran)
-            measure(core, e, job, at);
+            measure(core, r, job, at);
+        r->s->rates.counts[RATE_COMPLETED] += outcome == OUTCOME_COMPLETED;
         hold_frame(core, r);
         apply_outcome(core, job, outcome, &end, r->s->access);
     }

@@ -163,6 +163,7 @@ static void adopt(struct core *core, struct session *s, struct job *job, uint32_
     if (ms != UINT32_MAX) {
         job->granted_ms = core_serving_ms(core) > ms ? core_serving_ms(core) - ms : 0;
         job->started_wall_ms = core->wall_ms - ms;
+        job->ticks_running = ms / 1000 + 1; /* its earlier time is not recent */
         run_clock_add(core, job);
     }
 }

@@ -42,7 +42,15 @@ int take_nothing(struct translation *r)
 
 int take_queues(struct translation *r)
 {
-    r->event->queues.metrics = r->msg->queues.metrics;
+    const struct msg_queues *m = &r->msg->queues;
+    r->event->queues.metrics = m->metrics;
+    if (!m->kinds)
+        return 0;
+    r->event->type = EV_KINDS;
+    r->event->queues.kinds = (uint32_t)m->kinds;
+    r->event->queues.kind = m->kind;
+    if (m->queues.count)
+        narrow_access(r, &m->queues);
     return 0;
 }
 

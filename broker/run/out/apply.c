@@ -370,6 +370,14 @@ void apply_reply_queues(struct broker *b, const struct action *a)
     reply(b, a, &msg);
 }
 
+void apply_reply_kinds(struct broker *b, const struct action *a)
+{
+    struct msg msg = {.type = MSG_REPLY};
+    buf_reset(&b->body);
+    reply_kinds(&b->body, &a->kinds);
+    apply_body(b, a->route, a->request, &msg);
+}
+
 void apply_reply_defaults(struct broker *b, const struct action *a)
 {
     struct msg msg = {.type = MSG_REPLY};

@@ -466,6 +466,11 @@ static void put_worker(struct buf *out, const struct core *core, const void *cur
     put_queue_slots(&map, view);
     put_number(&map, "running", view->out);
     put_bool(&map, "drained", view->drained);
+    put_number(&map, "completed", view->completed);
+    put_number(&map, "failed", view->failed);
+    put_number(&map, "runs", view->runs);
+    put_float(&map, "run_s", (double)view->run_us / 1e6);
+    reply_work_rates(&map, &view->figures);
     wire_array(put_key(&map, "jobs"), count);
     for (uint32_t i = 0; i < count; i++)
         put_id(out, jobs[i]);

@@ -17,6 +17,7 @@ void reply_log(struct buf *out, const struct action *a);
 /* {cancelled, running} */
 void reply_cancelled(struct buf *out, uint64_t count, uint64_t running);
 void reply_queues(struct buf *out, const struct queue_view *queues, uint32_t count);
+void reply_kinds(struct buf *out, const struct kind_list *kinds);
 /* The workers that match `who`, as for core_worker_next(). */
 void reply_workers(struct buf *out, const struct core *core, struct slice who);
 /* If queues is NULL, the store hangs, and figures that only it knows are nil. Warnings about
@@ -25,6 +26,8 @@ void reply_stats(struct buf *out, struct broker *b, const struct queue_view *que
                  bool sees_workers);
 /* Pairs of a map: rates and latencies. */
 void reply_figures(struct map_writer *map, const struct figures *figures);
+/* Pairs of a map: the rates of a kind or a worker. All of them can be added across brokers. */
+void reply_work_rates(struct map_writer *map, const struct figures *figures);
 /* {queues, workers} */
 void reply_snapshot(struct buf *out, const struct core *core, const struct queue_view *queues,
                     uint32_t count);

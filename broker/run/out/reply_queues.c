@@ -1,4 +1,4 @@
-/* reply_queues.c: writes queues and their figures as people see them. */
+/* reply_queues.c: writes queues, kinds and their figures as people see them. */
 #include "broker/run/out/pairs.h"
 #include "broker/run/out/reply.h"
 
@@ -105,4 +105,47 @@ void reply_queues(struct buf *out, const struct queue_view *queues, uint32_t cou
     wire_array(out, count);
     for (uint32_t i = 0; i < count; i++)
         put_queue(out, &queues[i]);
+}
+
+/* ---- kinds ---- */
+
+void reply_work_rates(struct map_writer *map, const struct figures *f)
+{
+    put_rate(map, "completed_per_s", f->per_s[RATE_COMPLETED]);
+    put_rate(map, "failed_per_s", f->per_s[RATE_FAILED]);
+    put_rate(map, "completed_per_s_1m", f->per_s_1m[RATE_COMPLETED]);
+    put_rate(map, "failed_per_s_1m", f->per_s_1m[RATE_FAILED]);
+    put_rate(map, "runs_per_s_1m", f->per_s_1m[RATE_RUNS]);
+    put_rate(map, "busy_slots_1m", f->per_s_1m[RATE_BUSY_MS] / 1000);
+}
+
+static void put_kind(struct buf *out, const struct kind_list *list, const struct kind_view *k)
+{
+    struct map_writer map = wire_map_begin(out);
+    put_text(&map, "queue", k->queue);
+    put_text(&map, "kind", k->kind);
+    put_number(&map, "ready", k->counts.ready);
+    put_number(&map, "running", k->running);
+    put_number(&map, "scheduled", k->counts.scheduled);
+    put_number(&map, "blocked", k->counts.blocked);
+    put_number(&map, "failing", k->counts.failing);
+    put_number(&map, "parked", k->counts.parked);
+    put_bool(&map, "counting", list->counting);
+    put_number(&map, "omitted", list->omitted);
+    put_rate(&map, "submitted_per_s", k->figures.per_s[RATE_SUBMITTED]);
+    reply_work_rates(&map, &k->figures);
+    put_quantiles(&map, "run_ms", &k->figures.latency[LATENCY_RUN]);
+    if (k->span) {
+        put_number(&map, "completed", k->completed);
+        put_number(&map, "failed", k->failed);
+        put_span(&map, "run_histogram", k->span);
+    }
+    wire_map_end(&map);
+}
+
+void reply_kinds(struct buf *out, const struct kind_list *kinds)
+{
+    wire_array(out, kinds->count);
+    for (uint32_t i = 0; i < kinds->count; i++)
+        put_kind(out, kinds, &kinds->views[i]);
 }

@@ -20,6 +20,7 @@ struct store_options {
     uint64_t key_age_ms;        /* how long idempotency keys and client sessions are kept */
     uint64_t map_bytes;         /* address space to map; 0: as much as possible */
     uint64_t transaction_bytes; /* see store_commit(); 0: 8 MiB */
+    uint64_t census_rows;       /* that one OP_CENSUS counts; 0: as many as fit into its time */
     bool copy;      /* the data is also stored elsewhere, so it is never synced (pg/local_copy.h) */
     bool new_store; /* skip the checks of backup/other_store.h */
     void (*warn)(const char *text); /* called if opening may have lost data; may be NULL */

@@ -205,8 +205,10 @@ static void count_end(struct store *s, struct ending *x)
     c->expired += x->row->state == JOB_EXPIRED;
     c->failed += x->row->cause == CAUSE_FAILED;
     c->lost += x->row->cause == CAUSE_LOST;
-    if (!x->has_row)
-        queue_count_down(s, x->lane->queue, &c->ready, 1, "ready jobs");
+    if (x->has_row)
+        return;
+    queue_count_down(s, x->lane->queue, &c->ready, 1, "ready jobs");
+    census_count_inline(s, x->lane, x->row->priority, x->row->seq, -1);
 }
 
 static int tell(struct store *s, struct ending *x)

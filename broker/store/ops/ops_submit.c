@@ -183,6 +183,7 @@ static int put_one(struct store *s, const struct op *op, struct lane *lane, uint
     bool may_block = spec->group_key.len || spec->after.len;
     if (head.state == JOB_READY && !keyed && !may_block && !(head.flags & JOB_SCHEDULE)) {
         lane->queue->record.counters.ready++;
+        census_count_inline(s, lane, head.priority, id, 1);
         int error = lane_use_priority(s, lane, head.priority);
         return error ? error : ready_put_inline(s, &head, spec, args);
     }
@@ -386,6 +387,7 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
     if (plain) {
         col.fresh = op->submit.count;
         lane->queue->record.counters.ready += col.fresh;
+        census_count_inline(s, lane, op->submit.priority, op->submit.first_id, op->submit.count);
     }
     lane->queue->record.counters.submitted += col.fresh;
     if (!error && !plain && col.admitted < op->submit.count)

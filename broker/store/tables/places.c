@@ -82,6 +82,7 @@ int place_leave(struct store *s, struct lane *lane, const struct job_head *head)
     if (error)
         return error;
     job_map_forget(&s->job_map, head->id);
+    census_count_row(s, lane, head, -1);
     uint64_t *gauge = gauge_of(lane->queue, head);
     uint64_t before = lane->queue->record.counters.parked;
     if (gauge)
@@ -110,6 +111,7 @@ int place_leave_any(struct store *s, struct lane *lane, const struct job_head *h
     if (has_row)
         return place_leave(s, lane, head);
     queue_count_down(s, lane->queue, &lane->queue->record.counters.ready, 1, "ready jobs");
+    census_count_inline(s, lane, head->priority, head->seq, -1);
     lane->rows++;
     int error = lane_touch(s, lane);
     return error ? error
@@ -151,6 +153,7 @@ int place_enter(struct store *s, struct lane *lane, const struct job_head *head,
     uint64_t *gauge = gauge_of(lane->queue, head);
     if (gauge)
         ++*gauge;
+    census_count_row(s, lane, head, 1);
     lane->queue->record.counters.failing += job_is_failing(head);
     if (head->flags & JOB_BLOCKED)
         return 0;

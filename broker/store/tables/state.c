@@ -308,6 +308,7 @@ int state_load(struct store *s)
         error = walk(s, TABLE_CLIENT, count_client);
     if (!error)
         error = walk(s, TABLE_CHECKPOINT, count_checkpoint);
+    census_begin(s);
     return error ? error : recount_failing(s);
 }
 

@@ -27,7 +27,9 @@ QUEUE = ["queue", "paused", "ready", "running", "scheduled", "blocked", "failing
          "parked_per_s", "submitted_per_s_1m", "completed_per_s_1m", "failed_per_s_1m",
          "parked_per_s_1m", "wait_ms", "run_ms", "total_ms"]
 WORKER = ["name", "session", "state", "host", "pid", "version", "commit", "queues", "kinds",
-          "slots", "queue_slots", "running", "drained", "jobs", "progress", "failing"]
+          "slots", "queue_slots", "running", "drained", "completed", "failed", "runs", "run_s",
+          "completed_per_s", "failed_per_s", "completed_per_s_1m", "failed_per_s_1m",
+          "runs_per_s_1m", "busy_slots_1m", "jobs", "progress", "failing"]
 ID = re.compile(r"^[0-9a-hjkmnp-tv-z]{13}$")
 TIME = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
 

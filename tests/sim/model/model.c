@@ -12,6 +12,7 @@
 #include "tests/sim/model/model_failures.h"
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/model/model_history.h"
+#include "tests/sim/model/model_kinds.h"
 #include "tests/sim/model/model_lifetime.h"
 #include "tests/sim/model/model_schedules.h"
 #include "tests/sim/model/model_steps.h"
@@ -222,7 +223,10 @@ static void track_give_backs_and_failures(struct known_job *j, const struct op *
         model_fail("job %s was given back %u times, and is stored with %u", j->args, j->given_back,
                    job_given_back(h));
     if (op->update.cause != CAUSE_NONE && j->advanced) {
-        j->failures = 0; /* the job has made progress, so the count starts again */
+        /* The job has made progress, so the count starts again, but not for ever. */
+        if ((uint64_t)h->forgiven + h->failures + h->losses <
+            (uint64_t)j->max_attempts * ADVANCES_MAX)
+            j->failures = 0;
         j->advanced = false;
     }
     uint32_t counted = h->flags & JOB_UNCOUNTED ? 0 : h->failures;
@@ -358,6 +362,7 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
     }
     model_failures_check_commit(m);
     model_flow_finish_batch(m, b);
+    model_kinds_check_batch(m, b);
 }
 
 /* ---- what the core sends ---- */

@@ -76,7 +76,7 @@ struct known_job {
     bool hurried;      /* somebody has asked to run it now */
     bool owed;         /* a submit was merged into it since its last start */
     bool lease_over;   /* the granted run has lost its lease */
-    uint32_t attempts;
+    uint32_t attempts, max_attempts;
     uint64_t created_ms, expires_ms, not_before_ms; /* Unix ms */
     uint64_t changed_ms; /* when the batch that last changed the job was opened */
     uint64_t timeout_ms; /* when the granted run's time is up */

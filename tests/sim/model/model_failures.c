@@ -9,6 +9,7 @@
 
 void model_failures_init_job(struct known_job *j, const struct op *op)
 {
+    j->max_attempts = op->submit.spec->max_attempts;
     const struct job_spec *spec = op->submit.spec;
     j->handler = NO_NAME;
     for (int i = 0; i < NAMES; i++)

@@ -8,7 +8,8 @@ muster_unit(
   core/jobs/group_limits core/jobs/job_states core/jobs/mixed core/jobs/overdue core/jobs/pace
   core/jobs/limiter core/jobs/marks core/jobs/set_aside core/jobs/start_failures core/jobs/unblock
   core/jobs/window
-  core/requests/cancel_all core/requests/figures core/requests/questions core/restart
+  core/requests/cancel_all core/requests/figures core/requests/kinds
+  core/requests/questions core/restart
   core/schedules/schedules)
 
 # The store's contract tests run on each engine.
