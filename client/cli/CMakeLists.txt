@@ -4,7 +4,7 @@ add_library(muster_cli STATIC cli.c commands.c interrupt.c list_pages.c options.
 target_link_libraries(
   muster_cli
   PUBLIC muster_feed muster_input muster_rows muster_scheduler muster_web_auth muster_worker)
-foreach(folder term submit jobs import schedule cluster bench up)
+foreach(folder term submit jobs import schedule cluster top bench up)
   add_subdirectory(${folder})
 endforeach()
 

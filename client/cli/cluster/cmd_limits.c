@@ -236,9 +236,12 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
 
 static int run_list(struct cli *cli, const void *values, char **args, int count)
 {
-    static const char *const identity[] = {"queue",       "kind", "group_key", "each_group",
-                                           "concurrency", "rate", "burst",     "max_waiting",
-                                           "held_by",     NULL};
+    static const struct totals totals_of_limits = {{
+        [TOTAL_IDENTITY] =
+            "queue kind group_key each_group concurrency rate burst max_waiting held_by",
+        [TOTAL_SUM] = "used",
+        [TOTAL_HIGHEST] = "held_until",
+    }};
     (void)values;
     (void)args;
     (void)count;
@@ -246,7 +249,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     int status = cli_open(cli);
     status = status ? status : ask_and_append_rows(cli, ask_limits(), rows);
     if (!status && !cli->json)
-        totals_merge_broker_rows(cli, rows, identity);
+        totals_merge_broker_rows(cli, rows, &totals_of_limits);
     if (!status) {
         print_limits(cli, rows);
         cli_note(cli, "%sfor individual groups, see `muster groups QUEUE --limited`",

@@ -55,7 +55,7 @@ static void print_queues(const struct cli *cli, json_t *rows)
     };
     size_t i;
     json_t *row;
-    totals_merge_broker_rows(cli, rows, (const char *[]){"queue", NULL});
+    totals_merge_broker_rows(cli, rows, &totals_of_queues);
     json_array_foreach(rows, i, row)
     {
         /* a job that waits for its group's turn is not ready, but only lacks a worker */

@@ -14,18 +14,29 @@
 #include "proto/json/json.h"
 
 static const struct table_column columns[] = {
-    {"WORKER", "name", TABLE_TEXT},
-    {"STATE", "state", TABLE_TEXT},
-    {"HOST", "host", TABLE_TEXT},
-    {"PID", "pid", TABLE_NUMBER},
-    {"SLOTS", "slots", TABLE_NUMBER},
-    {"BUSY", "running", TABLE_NUMBER},
-    {"QUEUES", "queues", TABLE_TEXT},
-    {"KINDS", "kinds", TABLE_TEXT},
-    {"JOBS", "jobs", TABLE_TEXT},
-    {"SESSION", "session", TABLE_TEXT},
-    {"VERSION", "version", TABLE_TEXT},
-    {"COMMIT", "commit", TABLE_TEXT},
+    {"WORKER", "name", TABLE_TEXT},      {"STATE", "state", TABLE_TEXT},
+    {"HOST", "host", TABLE_TEXT},        {"PID", "pid", TABLE_NUMBER},
+    {"SLOTS", "slots", TABLE_NUMBER},    {"BUSY", "running", TABLE_NUMBER},
+    {"DONE", "completed", TABLE_NUMBER}, {"FAILED", "failed", TABLE_NUMBER},
+    {"MEAN", "mean_ms", TABLE_MS},       {"QUEUES", "queues", TABLE_TEXT},
+    {"KINDS", "kinds", TABLE_TEXT},      {"JOBS", "jobs", TABLE_TEXT},
+    {"SESSION", "session", TABLE_TEXT},  {"VERSION", "version", TABLE_TEXT},
+    {"COMMIT", "commit", TABLE_TEXT},    {0},
+};
+
+static const struct table_narrowing cuts[] = {
+    {"jobs", TABLE_DROP, 0},
+    {"kinds", TABLE_TRIM, 24},
+    {"pid", TABLE_DROP, 0},
+    {"commit", TABLE_DROP, 0},
+    {"version", TABLE_DROP, 0},
+    {"host", TABLE_DROP, 0},
+    {"kinds", TABLE_TRIM, 12},
+    {"mean_ms", TABLE_DROP, 0},
+    {"completed", TABLE_DROP, 0},
+    {"failed", TABLE_DROP, 0},
+    {"queues", TABLE_TRIM, 7},
+    {"name", TABLE_SQUEEZE, 14},
     {0},
 };
 
@@ -35,10 +46,6 @@ static const struct table_column failing_columns[] = {
     {"RETRY AT", "retry_at", TABLE_TEXT}, {"CODE", "code", TABLE_TEXT},
     {"MESSAGE", "message", TABLE_TEXT},   {0},
 };
-
-/* The keys that identify a worker in the rows of several brokers: it says the same about itself to
- * each of them. */
-static const char *const identity[] = {"session", "pid", "slots", "queues", "kinds", NULL};
 
 /* ---- workers ---- */
 
@@ -78,15 +85,7 @@ static void print_workers(const struct cli *cli, const json_t *workers)
         append_slots_to_queue_names(worker);
         replace_list_with_text(worker, "queues");
     }
-    table_drop_if_wide(cli, shown, workers, "jobs");
-    table_trim(cli, shown, workers, "kinds", 24);
-    table_drop_if_wide(cli, shown, workers, "pid");
-    table_drop_if_wide(cli, shown, workers, "commit");
-    table_drop_if_wide(cli, shown, workers, "version");
-    table_drop_if_wide(cli, shown, workers, "host");
-    table_trim(cli, shown, workers, "kinds", 12);
-    table_trim(cli, shown, workers, "queues", 7);
-    table_squeeze(cli, shown, workers, "name", 14);
+    table_narrow(cli, shown, workers, cuts);
     table_print(cli, shown, workers);
 }
 
@@ -194,7 +193,8 @@ static int run_list_workers(struct cli *cli, const void *values, char **args, in
     if (workers && json_array_size(workers) == 0)
         cli_note(cli, "no workers are connected");
     if (workers) {
-        totals_merge_broker_rows(cli, workers, identity);
+        totals_merge_broker_rows(cli, workers, &totals_of_workers);
+        totals_add_mean_run_time(workers);
         print_workers(cli, workers);
         print_job_progress_table(cli, workers);
         print_failing_kinds(cli, workers);
@@ -274,7 +274,7 @@ static int print_drain_reply(const struct cli *cli, const muster_reply_t *reply,
 {
     json_t *workers = msgpack_to_jansson(reply_body(reply));
     int status = json_is_array(workers) ? 0 : cli_unreadable(cli);
-    totals_merge_broker_rows(cli, workers, identity);
+    totals_merge_broker_rows(cli, workers, &totals_of_workers);
     if (cli->json && !status)
         cli_print_json(reply_body(reply));
     for (size_t i = 0; !cli->json && i < json_array_size(workers); i++)
@@ -321,7 +321,9 @@ const struct cli_command cmd_workers = {
     .details =
         "A worker that misses three heartbeats is marked suspect and receives no more jobs. When\n"
         "its lease expires, it is considered lost and its jobs run elsewhere. SLOTS is how many\n"
-        "jobs it can run concurrently, and BUSY is how many it currently holds.\n\n"
+        "jobs it can run concurrently, and BUSY is how many it currently holds. DONE, FAILED and\n"
+        "MEAN are its completed and failed attempts and their mean run time, since it joined or\n"
+        "the broker started.\n\n"
         "FAILING ON lists workers that cannot start a kind of job, keep failing it (on_trial), or\n"
         "fail it while others complete it (set_aside). After repeated failures, a worker receives\n"
         "only an occasional job of that kind until one succeeds.\n\n"

@@ -16,14 +16,16 @@ const char *table_state_colour(const struct cli *cli, const char *state)
     static const struct {
         const char *state, *colour;
     } rows[] = {
-        {"completed", "green"}, {"alive", "green"},    {"running", "cyan"},
-        {"started", "cyan"},    {"scheduled", "blue"}, {"cancelled", "yellow"},
-        {"expired", "yellow"},  {"suspect", "yellow"}, {"draining", "yellow"},
-        {"parked", "red"},      {"failed", "red"},     {"lost", "red"},
-        {"timeout", "red"},     {"snoozed", "blue"},   {"released", "yellow"},
-        {"paused", "yellow"},   {"failing", "yellow"}, {"skipped", "yellow"},
-        {"missed", "red"},      {"error", "red"},      {"owed", "red"},
-        {"blocked", "blue"},    {"no_worker", "red"},  {"done", "green"},
+        {"completed", "green"}, {"alive", "green"},      {"running", "cyan"},
+        {"started", "cyan"},    {"scheduled", "blue"},   {"cancelled", "yellow"},
+        {"expired", "yellow"},  {"suspect", "yellow"},   {"draining", "yellow"},
+        {"parked", "red"},      {"failed", "red"},       {"lost", "red"},
+        {"timeout", "red"},     {"snoozed", "blue"},     {"released", "yellow"},
+        {"paused", "yellow"},   {"failing", "yellow"},   {"skipped", "yellow"},
+        {"missed", "red"},      {"error", "red"},        {"owed", "red"},
+        {"blocked", "blue"},    {"no_worker", "red"},    {"done", "green"},
+        {"set_aside", "red"},   {"cannot_start", "red"}, {"on_trial", "yellow"},
+        {"warning", "yellow"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (strcmp(rows[i].state, state) == 0)

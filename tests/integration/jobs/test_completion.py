@@ -62,7 +62,8 @@ class WithoutBroker(Completion):
         groups = text.partition("\n\nOptions")[0].split("\n\n")[2:]
         for group in groups:
             self.assertRegex(group, r"^[A-Z].*:(\n  [a-z].*){2,12}$")
-        self.assertEqual(re.findall(r"\n  (\w+)", groups[0]), ["dev", "up", "submit", "monitor"])
+        self.assertEqual(re.findall(r"\n  (\w+)", groups[0]),
+                         ["dev", "up", "submit", "top", "monitor"])
 
     def test_every_command_and_option(self):
         commands = re.findall(r"^  ([a-z][a-z-]*(?: [a-z]+)?) {2,}",
