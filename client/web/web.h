@@ -23,7 +23,7 @@ struct turns {
     unsigned busy; /* questions in progress */
 };
 
-enum { SAMPLER_WORKERS, SAMPLER_CALENDAR, SAMPLER_QUEUES, SAMPLERS };
+enum { SAMPLER_WORKERS, SAMPLER_CALENDAR, SAMPLER_QUEUES, SAMPLER_KINDS, SAMPLERS };
 
 struct web {
     struct options options;

@@ -119,7 +119,7 @@ static struct queue_history *open_history(struct queue_history_file *file)
         CHECK(queue_history_init(&history) == 0);
     strmap_fini(&history.names);
     history = (struct queue_history){.rows = history.rows, .columns = history.columns, .used = 1};
-    queue_history_file_init(file, fuzz_temp_folder());
+    queue_history_file_init(file, fuzz_temp_folder(), "history");
     CHECK(queue_history_file_load(file, &history) && queue_history_rebuild_index(&history) == 0);
     return &history;
 }

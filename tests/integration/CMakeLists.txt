@@ -12,14 +12,15 @@ set(long conformance conformance_steps crash_loop data_sync django nextjs packag
          salvage salvage_seeded schedule_kills scheduler sdk_command sdk_shards sql_views waiting
          sidekiq sidekiq_kills sidekiq_unchanged celery celery_compared celery_kills celery_move
          released_frameworks rerun_alone sidekiq_disturbed celery_disturbed
-         web_events web_history web_lost web_views slow_links hung_broker random_stalls slow_storage)
+         web_events web_history web_lost web_page_kinds web_views
+         slow_links hung_broker random_stalls slow_storage)
 
 # These test the manual, the libraries and the page's scripts, so they save time with the programs
 # without sanitizers. `./run test ci` does so for all subjects. The short suite and conformance on
 # the system's runtimes always keep the sanitizers.
 set(unsanitized_subjects docs sdk)
-set(page_tests web_browser web_lost web_page_large web_page_steps web_pictures web_reports
-               web_search web_views)
+set(page_tests web_browser web_lost web_page_kinds web_page_large web_page_steps web_pictures
+               web_reports web_search web_views)
 
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
 foreach(release FIRST SECOND THIRD FOURTH FIFTH SIXTH SEVENTH)

@@ -52,6 +52,10 @@ await runInBrowser(address, async page => {
     await page.getByRole("row").filter({ hasText: `${USER} (operate)` })
         .filter({ hasText: "mail/eu" }).waitFor();
 
+    await page.getByRole("link", { name: "Kinds", exact: true }).click();
+    await page.getByRole("row").filter({ hasText: "mail/eu" }).getByRole("link").first().click();
+    await page.locator(".chart canvas").nth(2).waitFor();
+
     // A view with a final slash is redirected to such an address.
     await openPage(page, `${address}/?view=queue&name=mail%2Feu`);
     await heading("mail/eu is paused");

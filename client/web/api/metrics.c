@@ -115,9 +115,11 @@ static void ask_broker_for_metrics(struct scrape *s, size_t broker)
                                      ask_workers(),
                                      ask_limits(),
                                      ask_batches(&(struct msg_batches){.totals = 1}),
+                                     ask_kinds(KINDS_PER_REPLY, NULL, NULL),
                                      ask_first(&schedules)};
     size_t count = count_questions_to_send(w->client, broker);
     asks[METRICS_QUEUES].request.queues.metrics = 1;
+    asks[METRICS_KINDS].request.queues.metrics = 1;
     for (size_t i = 0; i < count; i++) {
         struct part *part = &s->parts[broker * METRICS_ASKS + i];
         part->scrape = s;

@@ -12,6 +12,8 @@
 enum subject {
     OF_BROKER,
     OF_QUEUE,
+    OF_KIND,
+    OF_KINDS,
     OF_WORKER,
     OF_WORKERS,
     OF_QUEUE_LIMIT,
@@ -28,6 +30,8 @@ static const struct {
 } subjects[OF_COUNT] = {
     [OF_BROKER] = {METRICS_STATS, NULL, NULL},
     [OF_QUEUE] = {METRICS_QUEUES, "queue", "queue"},
+    [OF_KIND] = {METRICS_KINDS, "kind", "kind"},
+    [OF_KINDS] = {METRICS_KINDS, NULL, NULL},
     [OF_WORKER] = {METRICS_WORKERS, "name", "worker"},
     [OF_WORKERS] = {METRICS_WORKERS, NULL, NULL},
     [OF_QUEUE_LIMIT] = {METRICS_LIMITS, "queue", "queue"},
@@ -38,6 +42,7 @@ static const struct {
 
 struct entry {
     struct slice name, map;
+    struct slice queue;        /* of a kind; otherwise empty */
     size_t labels, labels_len; /* in page.labels, of the first entry with that name */
 };
 
@@ -330,6 +335,25 @@ static void write_limit(struct page *p, const struct metric *m, const struct gro
             put_sample_line(p, m, g, value);
 }
 
+/* Writes a count of a kind's stored jobs, unless it is too low because the broker is counting. */
+static void write_counted(struct page *p, const struct metric *m, const struct group *g)
+{
+    if (!field_bool(g->list->map, "counting", false))
+        write_number(p, m, g);
+}
+
+/* Writes a value that is the same in all entries of the array; 0 if it has none. */
+static void write_shared(struct page *p, const struct metric *m, const struct group *g)
+{
+    struct field_list entries = field_entries_of(g->list->map);
+    struct slice first;
+    double value = 0;
+    if (!g->list->map.len)
+        return;
+    if (!field_list_next(&entries, &first) || number_at(first, m->where, &value))
+        put_sample_line(p, m, g, value);
+}
+
 static const struct metric metrics[] = {
 #define METRIC(name, type, of, where, how, labels, meaning)                                        \
     {#name, #type, OF_##of, where, write_##how, labels, meaning},
@@ -338,12 +362,18 @@ static const struct metric metrics[] = {
 
 /* ---- the page ---- */
 
+static int compare_texts(struct slice x, struct slice y)
+{
+    size_t shorter = x.len < y.len ? x.len : y.len;
+    int order = shorter ? memcmp(x.data, y.data, shorter) : 0;
+    return order ? order : (x.len > y.len) - (x.len < y.len);
+}
+
 static int compare_by_name(const void *a, const void *b)
 {
     const struct entry *x = a, *y = b;
-    size_t shorter = x->name.len < y->name.len ? x->name.len : y->name.len;
-    int order = shorter ? memcmp(x->name.data, y->name.data, shorter) : 0;
-    return order ? order : (x->name.len > y->name.len) - (x->name.len < y->name.len);
+    int order = compare_texts(x->queue, y->queue);
+    return order ? order : compare_texts(x->name, y->name);
 }
 
 static void format_entry_labels(struct page *p, const struct metrics_broker *b, enum subject of,
@@ -351,10 +381,14 @@ static void format_entry_labels(struct page *p, const struct metrics_broker *b, 
 {
     for (size_t i = 0; i < e->count; i++) {
         struct entry *entry = &e->list[i];
-        if (i && slice_eq(entry->name, entry[-1].name))
+        if (i && compare_by_name(entry, entry - 1) == 0)
             continue;
         entry->labels = p->labels.len;
         put_label(&p->labels, "broker", slice_str(b->name));
+        if (entry->queue.len) {
+            put_string(&p->labels, ",");
+            put_label(&p->labels, "queue", entry->queue);
+        }
         if (subjects[of].label) {
             put_string(&p->labels, ",");
             put_label(&p->labels, subjects[of].label, entry->name);
@@ -380,6 +414,7 @@ static int collect_entries(struct page *p, const struct metrics_broker *b, enum 
            field_list_next(&all, &ret->list[ret->count].map)) {
         struct entry *e = &ret->list[ret->count++];
         e->name = field_text(e->map, subjects[of].key);
+        e->queue = of == OF_KIND ? field_text(e->map, "queue") : SLICE_EMPTY;
     }
     qsort(ret->list, ret->count, sizeof *ret->list, compare_by_name);
     format_entry_labels(p, b, of, ret);
@@ -390,7 +425,7 @@ static void write_samples_of_metric(struct page *p, const struct metric *m, cons
 {
     for (size_t i = 0, next; i < e->count; i = next) {
         const struct entry *first = &e->list[i];
-        for (next = i + 1; next < e->count && slice_eq(e->list[next].name, first->name);)
+        for (next = i + 1; next < e->count && compare_by_name(&e->list[next], first) == 0;)
             next++;
         struct group g = {first, next - i,
                           slice_of(p->labels.data + first->labels, first->labels_len)};

@@ -11,6 +11,7 @@ enum metrics_ask {
     METRICS_WORKERS,
     METRICS_LIMITS,
     METRICS_BATCHES,
+    METRICS_KINDS,
     METRICS_SCHEDULES, /* its body is a map made by metrics_overdue.h */
     METRICS_ASKS
 };

@@ -11,6 +11,7 @@
 #include "proto/wire/map_writer.h"
 
 #define INFO_BYTES         256
+#define KINDS_DEFAULT      200
 #define WRITER_SLACK_BYTES 8 /* room for the header of an array */
 
 /* Answers as long as this process works. /readyz also checks the broker. */
@@ -90,6 +91,21 @@ void web_queues(struct request *r)
         return;
     struct ask a = ask_queues();
     a.request.queues.metrics = metrics;
+    pending_ask(r, &a, token_scope_answer_list);
+}
+
+/* The broker applies the token's scope, so other queues' kinds neither use up the limit nor count
+ * as omitted. */
+void web_kinds(struct request *r)
+{
+    uint64_t limit = KINDS_DEFAULT;
+    const char *queue, *kind;
+    if (!param_number(r, "limit", 1, KINDS_PER_REPLY, &limit) || !param_name(r, "queue", &queue) ||
+        !param_name(r, "kind", &kind))
+        return;
+    const struct slice name = slice_str(queue);
+    const struct access one_queue = {.patterns = &name, .count = 1};
+    struct ask a = ask_kinds((uint32_t)limit, queue ? &one_queue : grant_queues(&r->grant), kind);
     pending_ask(r, &a, token_scope_answer_list);
 }
 

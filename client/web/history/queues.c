@@ -11,7 +11,8 @@ const struct queue_history_span queue_history_spans[QUEUE_HISTORY_SPANS] = {
 };
 #define FINE   (&queue_history_spans[0])
 #define COARSE (&queue_history_spans[1])
-#define IDLE_S (COARSE->step_s * COARSE->steps) /* after this, a column has no visible data */
+#define IDLE_S                                                                                     \
+    ((uint64_t)COARSE->step_s * COARSE->steps) /* after this, a column has no visible data */
 
 enum fold { MOST, MEAN, MIDDLE };
 static const enum fold folds[QUEUE_HISTORY_FIGURES] = {
@@ -21,7 +22,7 @@ static const enum fold folds[QUEUE_HISTORY_FIGURES] = {
 
 int queue_history_init(struct queue_history *h)
 {
-    *h = (struct queue_history){.used = 1};
+    *h = (struct queue_history){.used = 1, .idle_s = IDLE_S};
     strmap_init(&h->names);
     /* calloc() provides zeroed pages, which take no memory until they are used */
     h->rows = calloc(QUEUE_HISTORY_STEPS, sizeof *h->rows);
@@ -63,10 +64,13 @@ static uint32_t find_free_column(const struct queue_history *h)
 {
     if (h->used < QUEUE_HISTORY_COLUMNS)
         return h->used;
-    for (uint32_t i = 1; i < QUEUE_HISTORY_COLUMNS; i++)
-        if (!h->columns[i].length || h->busy_s[i] + IDLE_S < h->now_s)
+    uint32_t idlest = 1;
+    for (uint32_t i = 1; i < QUEUE_HISTORY_COLUMNS; i++) {
+        if (!h->columns[i].length)
             return i;
-    return QUEUE_HISTORY_OTHERS;
+        idlest = h->busy_s[i] < h->busy_s[idlest] ? i : idlest;
+    }
+    return h->busy_s[idlest] + h->idle_s < h->now_s ? idlest : QUEUE_HISTORY_OTHERS;
 }
 
 static uint32_t assign_column(struct queue_history *h, struct slice queue)
@@ -170,20 +174,32 @@ static void merge_cell(struct queue_history_cell *to, const struct queue_history
     }
 }
 
-void queue_history_add(struct queue_history *h, struct slice queue,
-                       const struct queue_history_cell *cell)
+uint32_t queue_history_add(struct queue_history *h, struct slice queue,
+                           const struct queue_history_cell *cell)
 {
     const struct queue_history_column *column = strmap_get(&h->names, queue);
     struct queue_history_row *row = current_row(h, FINE);
     bool busy = cell_has_jobs(cell);
     if (!column && !busy)
-        return;
+        return QUEUE_HISTORY_OTHERS;
     uint32_t at = column ? (uint32_t)(column - h->columns) : assign_column(h, queue);
     if (at >= row->used)
         clear_cells(row, row->used, at + 1);
     if (busy)
         h->busy_s[at] = h->now_s;
     merge_cell(&row->cells[at], cell);
+    return at;
+}
+
+void queue_history_fill_absent(struct queue_history *h)
+{
+    struct queue_history_row *row = current_row(h, FINE);
+    for (uint32_t c = 1; c < row->used; c++) {
+        float *figures = row->cells[c].figures;
+        bool is_absent = isnan(figures[QUEUE_HISTORY_running]);
+        for (int i = 0; is_absent && i < QUEUE_HISTORY_FIGURES; i++)
+            figures[i] = is_job_count_figure(i) ? 0 : NAN;
+    }
 }
 
 /* Recalculates the current coarse step from its fine ones, so it is also correct after a

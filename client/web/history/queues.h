@@ -4,7 +4,9 @@
  * Each step has a row with a cell for each queue, always in the same column. A queue gets a column
  * when something first happens in it. If none is free, it replaces a queue that was idle for three
  * days. If there is none, it is counted in the first column, together with all others without a
- * column. */
+ * column.
+ *
+ * A second instance keeps the history of kinds, with the name "QUEUE KIND" for each. */
 #ifndef CLIENT_WEB_HISTORY_QUEUES_H
 #define CLIENT_WEB_HISTORY_QUEUES_H
 
@@ -42,6 +44,21 @@ struct queue_history_column {
     char name[NAME_MAX_BYTES];
 };
 
+/* Returns the queue in a column's name. */
+static inline struct slice queue_history_queue_of(const struct queue_history_column *column)
+{
+    const char *space = memchr(column->name, ' ', column->length);
+    return slice_of(column->name, space ? (size_t)(space - column->name) : column->length);
+}
+
+/* Returns the kind in a column's name; empty if it has none. */
+static inline struct slice queue_history_kind_of(const struct queue_history_column *column)
+{
+    size_t from = queue_history_queue_of(column).len + 1;
+    return from < column->length ? slice_of(column->name + from, column->length - from)
+                                 : SLICE_EMPTY;
+}
+
 struct queue_history_span {
     const char *name;
     uint32_t step_s, steps, first; /* first: index of its first row */
@@ -58,6 +75,7 @@ struct queue_history {
     uint32_t used;       /* columns that have, or had, a name */
     struct strmap names; /* name to column */
     uint64_t now_s;      /* of the last sample; 0: none */
+    uint64_t idle_s; /* a column that was idle for longer may be replaced; three days at first */
 };
 
 int queue_history_init(struct queue_history *h) MUSTER_MUSTCHECK;
@@ -67,10 +85,13 @@ void queue_history_fini(struct queue_history *h);
 int queue_history_rebuild_index(struct queue_history *h) MUSTER_MUSTCHECK;
 
 /* For each sample, call this with its time, then add each queue, then end it. A queue may be added
- * several times, once per broker. */
+ * several times, once per broker. Adding returns its column, which is QUEUE_HISTORY_OTHERS if it
+ * has none. */
 void queue_history_begin_sample(struct queue_history *h, uint64_t unix_s);
-void queue_history_add(struct queue_history *h, struct slice queue,
-                       const struct queue_history_cell *cell);
+uint32_t queue_history_add(struct queue_history *h, struct slice queue,
+                           const struct queue_history_cell *cell);
+/* Records that the columns which were not added to this sample had no jobs. */
+void queue_history_fill_absent(struct queue_history *h);
 void queue_history_update_coarse_row(struct queue_history *h);
 /* Returns the index of the span's row for this time. */
 uint32_t queue_history_row_index(const struct queue_history_span *span, uint64_t unix_s);

@@ -94,15 +94,15 @@ void queue_history_file_fini(struct queue_history_file *f)
 /* Logs why the file cannot be used, and closes it. From then on, the history is only in memory. */
 static void continue_without_file(struct queue_history_file *f, const char *why)
 {
-    log_line("warn", "cannot use %s: %s; queue history will be lost when this process exits",
-             f->path, why);
+    log_line("warn", "cannot use %s: %s; its history will be lost when this process exits", f->path,
+             why);
     queue_history_file_fini(f);
 }
 
-void queue_history_file_init(struct queue_history_file *f, const char *dir)
+void queue_history_file_init(struct queue_history_file *f, const char *dir, const char *name)
 {
     *f = (struct queue_history_file){.fd = -1};
-    if (!dir || asprintf(&f->path, "%s/history", dir) < 0)
+    if (!dir || asprintf(&f->path, "%s/%s", dir, name) < 0)
         f->path = NULL;
     else if (mkdir(dir, 0700) && errno != EEXIST)
         continue_without_file(f, strerror(errno));
@@ -129,6 +129,13 @@ static bool read_at(const struct queue_history_file *f, void *data, size_t bytes
 
 /* ---- reading ---- */
 
+static bool has_valid_name(const struct queue_history_column *column)
+{
+    struct slice queue = queue_history_queue_of(column);
+    return name_valid(queue) &&
+           (queue.len == column->length || name_valid(queue_history_kind_of(column)));
+}
+
 /* Reads a column, and clears it unless it is valid. Returns false if it is damaged; a part of the
  * file that was never written is not damage. */
 static bool read_column(const struct queue_history_file *f, struct queue_history_column *column,
@@ -136,8 +143,7 @@ static bool read_column(const struct queue_history_file *f, struct queue_history
 {
     bool there = read_at(f, column, sizeof *column, at);
     bool valid = there && column->check == column_checksum(column) &&
-                 column->length <= sizeof column->name &&
-                 name_valid(slice_of(column->name, column->length));
+                 column->length <= sizeof column->name && has_valid_name(column);
     bool hole = !there || (!column->length && !column->check);
     if (!valid)
         *column = (struct queue_history_column){0};

@@ -13,9 +13,9 @@ struct queue_history_file {
     bool failing;       /* it cannot be written, which was logged */
 };
 
-/* Uses DIR/history, and creates a missing directory. Errors are logged, and the history is then
+/* Uses DIR/NAME, and creates a missing directory. Errors are logged, and the history is then
  * only in memory. */
-void queue_history_file_init(struct queue_history_file *f, const char *dir);
+void queue_history_file_init(struct queue_history_file *f, const char *dir, const char *name);
 void queue_history_file_fini(struct queue_history_file *f);
 /* Locks the file and loads the history from it. Returns false if another process uses it: try again
  * later, and take no samples until then. */

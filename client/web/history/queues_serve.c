@@ -1,7 +1,8 @@
-/* queues_serve.c: samples the queues in every step, and answers GET /v1/history from memory, even
- * while no broker is available. */
+/* queues_serve.c: samples the queues and their kinds in every step, and answers GET /v1/history and
+ * /v1/kinds/history from memory, even while no broker is available. */
 #include <inttypes.h>
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "client/lib/reply_fields.h"
@@ -10,16 +11,24 @@
 #include "client/web/http/params.h"
 #include "client/web/http/problem.h"
 #include "client/web/routes.h"
+#include "proto/base/crc32c.h"
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
 
 #define TEXT_MAX ((size_t)64 << 20)
+/* If all columns are in use, a kind that was idle for this long gives way. Otherwise thousands of
+ * rare kinds would keep a new, busy one out for days. */
+#define KIND_IDLE_S 60
+#define HASH_DIGITS 8
 
 struct queue_sampler {
     struct sampler sampler;
     struct queue_history history;
     struct queue_history_file file;
     uint64_t step; /* the latest step with a sample */
+    /* For the history of kinds: each column's kind, since its name may have only a part. Empty
+     * until the kind is sampled. NULL for the history of queues. */
+    char (*kinds)[NAME_MAX_BYTES + 1];
 };
 
 static const struct {
@@ -38,24 +47,51 @@ static float read_figure(struct slice queue, enum queue_history_figure figure)
                          : field_real(queue, key, NAN));
 }
 
-static void on_queues_reply(void *state, int error, muster_reply_t *reply)
+/* A pair that is too long for a column's name ends in a hash of the kind. If even that does not
+ * fit, the kind is counted among the others. */
+static void add_kind(struct queue_sampler *s, struct slice row, struct queue_history_cell *cell)
+{
+    struct slice queue = field_text(row, "queue"), kind = field_text(row, "kind");
+    char name[2 * NAME_MAX_BYTES + 2];
+    if (!name_valid(kind))
+        return;
+    int length = snprintf(name, sizeof name, "%.*s %.*s", SLICE_FMT(queue), SLICE_FMT(kind));
+    if (length > NAME_MAX_BYTES && queue.len < NAME_MAX_BYTES - HASH_DIGITS)
+        (void)snprintf(name + NAME_MAX_BYTES - HASH_DIGITS, HASH_DIGITS + 1, "%08" PRIx32,
+                       crc32c(0, kind.data, kind.len));
+    if (field_bool(row, "counting", false))
+        cell->figures[QUEUE_HISTORY_ready] = cell->figures[QUEUE_HISTORY_blocked] = NAN;
+    uint32_t column = queue_history_add(&s->history, slice_str(name), cell);
+    (void)snprintf(s->kinds[column], sizeof s->kinds[column], "%.*s", SLICE_FMT(kind));
+}
+
+static void add_row(struct queue_sampler *s, struct slice row)
+{
+    struct slice queue = field_text(row, "queue");
+    struct queue_history_cell cell;
+    if (!name_valid(queue))
+        return;
+    for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
+        cell.figures[i] = read_figure(row, (enum queue_history_figure)i);
+    if (s->kinds)
+        add_kind(s, row, &cell);
+    else
+        (void)queue_history_add(&s->history, queue, &cell);
+}
+
+static void on_reply(void *state, int error, muster_reply_t *reply)
 {
     struct queue_sampler *s = state;
     if (error)
         return;
     uint64_t now_s = clock_wall_ms() / 1000;
-    struct field_list queues = field_list_of(reply);
-    struct slice queue;
+    struct field_list rows = field_list_of(reply);
     s->step = now_s / queue_history_spans[0].step_s;
     queue_history_begin_sample(&s->history, now_s);
-    while (field_list_next(&queues, &queue)) {
-        struct slice name = field_text(queue, "queue");
-        struct queue_history_cell cell;
-        for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
-            cell.figures[i] = read_figure(queue, (enum queue_history_figure)i);
-        if (name_valid(name))
-            queue_history_add(&s->history, name, &cell);
-    }
+    for (struct slice row; field_list_next(&rows, &row);)
+        add_row(s, row);
+    if (s->kinds) /* brokers forget a kind that has had no jobs for a while */
+        queue_history_fill_absent(&s->history);
     queue_history_update_coarse_row(&s->history);
     queue_history_file_write_changes(&s->file, &s->history);
 }
@@ -70,25 +106,40 @@ static bool ensure_file_open(struct queue_sampler *s)
            !queue_history_rebuild_index(&s->history);
 }
 
-static void poll_queues(void *state)
+static void poll_brokers(void *state)
 {
     struct queue_sampler *s = state;
     if (clock_wall_ms() / 1000 / queue_history_spans[0].step_s != s->step && ensure_file_open(s))
-        sampler_ask(&s->sampler, ask_queues(), on_queues_reply);
+        sampler_ask(&s->sampler,
+                    s->kinds ? ask_kinds(QUEUE_HISTORY_QUEUES, NULL, NULL) : ask_queues(),
+                    on_reply);
 }
 
-static int init_sampler(void *state)
+static int open_history(struct queue_sampler *s, const char *file)
 {
-    struct queue_sampler *s = state;
     s->file.fd = -1;
     int error = queue_history_init(&s->history);
     if (error)
         return error;
     char *dir = options_data_dir(&s->sampler.web->options);
-    queue_history_file_init(&s->file, dir);
+    queue_history_file_init(&s->file, dir, file);
     free(dir);
     (void)ensure_file_open(s);
     return 0;
+}
+
+static int init_queue_sampler(void *state)
+{
+    return open_history(state, "history");
+}
+
+static int init_kind_sampler(void *state)
+{
+    struct queue_sampler *s = state;
+    int error = open_history(s, "kinds");
+    s->history.idle_s = KIND_IDLE_S;
+    s->kinds = calloc(QUEUE_HISTORY_COLUMNS, sizeof *s->kinds);
+    return s->kinds ? error : MUSTER_ENOMEM;
 }
 
 static void fini_sampler(void *state)
@@ -96,22 +147,31 @@ static void fini_sampler(void *state)
     struct queue_sampler *s = state;
     queue_history_file_fini(&s->file);
     queue_history_fini(&s->history);
+    free(s->kinds);
 }
 
 const struct sampler_type queue_sampler_type = {
     .size = sizeof(struct queue_sampler),
     .every_ms = 500,
-    .init = init_sampler,
-    .poll = poll_queues,
+    .init = init_queue_sampler,
+    .poll = poll_brokers,
+    .fini = fini_sampler,
+};
+const struct sampler_type kind_sampler_type = {
+    .size = sizeof(struct queue_sampler),
+    .every_ms = 500,
+    .init = init_kind_sampler,
+    .poll = poll_brokers,
     .fini = fini_sampler,
 };
 
-/* ---- GET /v1/history ---- */
+/* ---- GET /v1/history and /v1/kinds/history ---- */
 
 struct answer {
+    const struct queue_sampler *sampler;
     const struct queue_history *history;
     struct queue_history_view view;
-    const char *figure; /* NULL: all, which is only possible for a single queue */
+    const char *figure; /* NULL: all, which is only possible for a single queue or kind */
     struct buf text;
 };
 
@@ -172,15 +232,25 @@ static void put_figures(struct answer *a, uint32_t column, bool comma)
     }
 }
 
-static void put_queues(struct answer *a, const struct request *r)
+static bool matches_param(const struct request *r, const char *param, struct slice name)
 {
-    const char *only = http_param(r, "queue"), *comma = "";
+    return !http_param(r, param) || slice_is(name, http_param(r, param));
+}
+
+static void put_columns(struct answer *a, const struct request *r)
+{
+    const char *comma = "";
     for (uint32_t c = 1; c < a->history->used; c++) {
         const struct queue_history_column *column = &a->history->columns[c];
-        struct slice name = slice_of(column->name, column->length);
-        if (!name.len || !grant_reaches_queue(&r->grant, name) || (only && !slice_is(name, only)))
+        struct slice queue = queue_history_queue_of(column), kind = queue_history_kind_of(column);
+        if (a->sampler->kinds && *a->sampler->kinds[c])
+            kind = slice_str(a->sampler->kinds[c]);
+        if (!queue.len || !grant_reaches_queue(&r->grant, queue) ||
+            !matches_param(r, "queue", queue) || !matches_param(r, "kind", kind))
             continue;
-        (void)buf_printf(&a->text, "%s\n{\"queue\":\"%.*s\"", comma, SLICE_FMT(name));
+        (void)buf_printf(&a->text, "%s\n{\"queue\":\"%.*s\"", comma, SLICE_FMT(queue));
+        if (kind.len)
+            (void)buf_printf(&a->text, ",\"kind\":\"%.*s\"", SLICE_FMT(kind));
         put_figures(a, c, true);
         (void)buf_append(&a->text, "}", 1);
         comma = ",";
@@ -203,12 +273,13 @@ static void write_history_json(struct answer *a, const struct request *r)
     time_format(a->view.begin_s * 1000, begin);
     (void)buf_printf(&a->text,
                      "{\"span\":\"%s\",\"begin\":\"%s\",\"step_s\":%" PRIu32 ",\"points\":%" PRIu32
-                     ",\"limit\":%d,\"queues\":[",
+                     ",\"limit\":%d,\"%s\":[",
                      a->view.span->name, begin, a->view.span->step_s * a->view.merged,
-                     a->view.points, QUEUE_HISTORY_QUEUES);
-    put_queues(a, r);
+                     a->view.points, QUEUE_HISTORY_QUEUES, a->sampler->kinds ? "kinds" : "queues");
+    put_columns(a, r);
     (void)buf_printf(&a->text, "],\"others\":");
-    if (!http_param(r, "queue") && grant_is_unrestricted(&r->grant) && has_other_queues_data(a)) {
+    bool is_filtered = http_param(r, "queue") || http_param(r, "kind");
+    if (!is_filtered && grant_is_unrestricted(&r->grant) && has_other_queues_data(a)) {
         (void)buf_append(&a->text, "{", 1);
         put_figures(a, QUEUE_HISTORY_OTHERS, false);
         (void)buf_append(&a->text, "}", 1);
@@ -240,20 +311,21 @@ static bool check_figure_name(struct request *r, const char *name)
     return false;
 }
 
-void web_history(struct request *r)
+/* `param` is the parameter that selects a single queue or kind. */
+static void answer_history(struct request *r, const struct queue_sampler *s, const char *param)
 {
     const struct queue_history_span *span = parse_span(r);
     uint64_t points = UINT32_MAX;
     if (!span || !check_figure_name(r, http_param(r, "figure")) ||
         !param_number(r, "points", 2, 1000, &points))
         return;
-    const struct queue_sampler *s = r->web->samplers[SAMPLER_QUEUES];
     const struct queue_history *h = &s->history;
     const char *figure = http_param(r, "figure");
     struct answer a = {
+        .sampler = s,
         .history = h,
         .view = queue_history_lay_out_points(h, span, clock_wall_ms() / 1000, (uint32_t)points),
-        .figure = figure || http_param(r, "queue") ? figure : figure_keys[0].key};
+        .figure = figure || http_param(r, param) ? figure : figure_keys[0].key};
     buf_init(&a.text, TEXT_MAX);
     write_history_json(&a, r);
     if (a.text.error)
@@ -261,4 +333,14 @@ void web_history(struct request *r)
     else
         http_answer(r, 200, "application/json", &a.text);
     buf_fini(&a.text);
+}
+
+void web_history(struct request *r)
+{
+    answer_history(r, r->web->samplers[SAMPLER_QUEUES], "queue");
+}
+
+void web_kinds_history(struct request *r)
+{
+    answer_history(r, r->web->samplers[SAMPLER_KINDS], "kind");
 }

@@ -10,6 +10,7 @@ static const struct sampler_type *const types[SAMPLERS] = {
     [SAMPLER_WORKERS] = &worker_sampler_type,
     [SAMPLER_CALENDAR] = &calendar_sampler_type,
     [SAMPLER_QUEUES] = &queue_sampler_type,
+    [SAMPLER_KINDS] = &kind_sampler_type,
 };
 
 static void on_reply(void *user, int error, muster_reply_t *reply)

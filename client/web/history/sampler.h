@@ -21,7 +21,8 @@ struct sampler_type {
     void (*poll)(void *state); /* asks if a sample is due; not called during a question */
     void (*fini)(void *state); /* also after init() failed */
 };
-extern const struct sampler_type worker_sampler_type, calendar_sampler_type, queue_sampler_type;
+extern const struct sampler_type worker_sampler_type, calendar_sampler_type, queue_sampler_type,
+    kind_sampler_type;
 
 struct sampler {
     struct web *web;

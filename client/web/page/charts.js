@@ -108,11 +108,19 @@ function plotAxes(at, unit, now) {
   ];
 }
 
+/** Draws a vertical line at each time. @param {any} plot @param {number[]} times */
+function drawMarks(plot, times) {
+  const { ctx, bbox } = plot;
+  ctx.fillStyle = themeColor(plot.root, "ink", 0.6);
+  for (const time of times)
+    ctx.fillRect(plot.valToPos(time / 1000, "x", true), bbox.top, devicePixelRatio, bbox.height);
+}
+
 /**
  * @param {HTMLElement} at
  * @param {ChartLine[]} lines
  * @param {Unit} unit
- * @param {{axis: Axis}} now what may change
+ * @param {{axis: Axis, marks: number[]}} now what may change
  * @param {(index: number | null) => void} point
  */
 function plotOptions(at, lines, unit, now, point) {
@@ -123,7 +131,10 @@ function plotOptions(at, lines, unit, now, point) {
     height: at.clientHeight,
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, sync: { key: "time" } },
-    hooks: { setCursor: [(/** @type {any} */ plot) => point(plot.cursor.idx)] },
+    hooks: {
+      setCursor: [(/** @type {any} */ plot) => point(plot.cursor.idx)],
+      draw: [(/** @type {any} */ plot) => drawMarks(plot, now.marks)],
+    },
     scales: {
       x: { range: () => [now.axis.begin / 1000, now.axis.end / 1000] },
       y: { range: valueRange },
@@ -160,15 +171,16 @@ function watchColorChanges(draw) {
 // ---- the chart ----
 
 /** Draws the lines into the element that is given `ref`. `index` is the point under the cursor.
- * @param {number[]} times @param {ChartLine[]} lines @param {Axis} axis @param {Unit} unit */
-function usePlot(times, lines, axis, unit) {
+ * @param {number[]} times @param {ChartLine[]} lines @param {Axis} axis @param {Unit} unit
+ * @param {number[]} marks */
+function usePlot(times, lines, axis, unit, marks) {
   const ref = useRef(/** @type {HTMLElement | null} */ (null));
   const plot = useRef(/** @type {any} */ (null));
   const [index, setIndex] = useState(/** @type {number | null} */ (null));
   const [failure, setFailure] = useState("");
   const data = [times.map((time) => time / 1000), ...lines.map((line) => line.values)];
-  const now = useRef({ axis, data }).current; // for callbacks that outlive this render
-  Object.assign(now, { axis, data });
+  const now = useRef({ axis, data, marks }).current; // for callbacks that outlive this render
+  Object.assign(now, { axis, data, marks });
   useEffect(() => {
     const at = /** @type {HTMLElement} */ (ref.current);
     const size = new ResizeObserver(() =>
@@ -197,9 +209,11 @@ function usePlot(times, lines, axis, unit) {
 }
 
 /** A chart with a legend above it, which shows each line's value at the cursor, or its latest one.
- * @param {{title: string, times: number[], lines: ChartLine[], axis: Axis, unit: Unit}} $ */
-export function Chart({ title, times, lines, axis, unit }) {
-  const { ref, index, failure } = usePlot(times, lines, axis, unit);
+ * `marks` are times that get a vertical line.
+ * @param {{title: string, times: number[], lines: ChartLine[], axis: Axis, unit: Unit,
+ *          marks?: number[]}} $ */
+export function Chart({ title, times, lines, axis, unit, marks = [] }) {
+  const { ref, index, failure } = usePlot(times, lines, axis, unit, marks);
   const pointed = index !== null && index < times.length;
   const shown = pointed ? index : times.length - 1;
   const values = lines

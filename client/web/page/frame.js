@@ -64,7 +64,7 @@ function LiveStatus() {
 
 /** @param {{view: string}} $ */
 function Header({ view }) {
-  const current = { job: "jobs", batch: "batches", queue: "" }[view] ?? view;
+  const current = { job: "jobs", kind: "kinds", batch: "batches", queue: "" }[view] ?? view;
   const links = VIEWS.map(
     ([name, title]) => html`
       <a href=${menuLinkUrl(name)} aria-current=${name === current ? "page" : undefined}>

@@ -8,6 +8,7 @@ import { useLayoutEffect, useState } from "./vendor/hooks.js";
 export const VIEWS = [
   ["", "Home", "h"],
   ["jobs", "Jobs", "j"],
+  ["kinds", "Kinds", "i"],
   ["batches", "Batches", "b"],
   ["errors", "Errors", "e"],
   ["workers", "Workers", "w"],

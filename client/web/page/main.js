@@ -15,6 +15,8 @@ const VIEWS = /** @type {Record<string, () => Promise<() => any>>} */ ({
   batches: async () => (await import("./batches.js")).BatchesPage,
   batch: async () => (await import("./batch.js")).BatchPage,
   queue: async () => (await import("./queue.js")).QueuePage,
+  kinds: async () => (await import("./trends.js")).KindsPage,
+  kind: async () => (await import("./kind.js")).KindPage,
   errors: async () => (await import("./errors.js")).ErrorsPage,
   workers: async () => (await import("./workers.js")).WorkersPage,
   schedules: async () => (await import("./schedules.js")).SchedulesPage,

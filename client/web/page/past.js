@@ -73,7 +73,7 @@ export function useQueueHistory(figure, span) {
   const { key, now: present } = FIGURES[figure];
   const params = { figure: key, points: POINTS, span: SPANS[span].span };
   const past = /** @type {History | null} */ (useGet("history", params, 20000).data);
-  const lines = new Map(past?.queues.map((one) => [one.queue, plainOrP50Series(one[key])]));
+  const lines = new Map(past?.queues?.map((one) => [one.queue, plainOrP50Series(one[key])]));
   const times = historyTimes(past);
   /** @param {Queue} queue */
   const of = (queue) => {

@@ -6,7 +6,7 @@ export const oldestWaitSeconds = (queue) => queue.oldest_waiting_s ?? queue.olde
 
 /** Makes a function that merges the rows with the same key.
  * @template T @param {(row: T) => string} keyOf @param {(a: T, b: T) => T} merge */
-const makeRowMerger = (keyOf, merge) => (/** @type {T[]} */ rows) => {
+export const makeRowMerger = (keyOf, merge) => (/** @type {T[]} */ rows) => {
   const all = /** @type {Map<string, T>} */ (new Map());
   for (const row of rows) {
     const first = all.get(keyOf(row));
@@ -26,21 +26,25 @@ function mergeTimes(a, b, share) {
   };
 }
 
-/** @param {Queue} a @param {Queue} b @returns {Queue} */
-function mergeQueues(a, b) {
+/** Adds up the numbers of two rows. The caller replaces those that cannot be added.
+ * @param {any} a @param {any} b */
+export function addFigures(a, b) {
   const completed = a.completed_per_s + b.completed_per_s;
   const share = completed ? a.completed_per_s / completed : 0.5;
   const sum = { ...b };
-  for (const [key, value] of Object.entries(a))
-    if (typeof value === "number") sum[/** @type {"ready"} */ (key)] += value;
+  for (const [key, value] of Object.entries(a)) if (typeof value === "number") sum[key] += value;
+  for (const key of ["wait_ms", "run_ms"]) sum[key] = mergeTimes(a[key], b[key], share);
+  return sum;
+}
+
+/** @param {Queue} a @param {Queue} b @returns {Queue} */
+function mergeQueues(a, b) {
   return {
-    ...sum,
+    ...addFigures(a, b),
     paused: a.paused && b.paused,
     partly_paused: a.partly_paused || a.paused !== b.paused,
     oldest_ready_s: Math.max(a.oldest_ready_s, b.oldest_ready_s),
     oldest_waiting_s: Math.max(oldestWaitSeconds(a), oldestWaitSeconds(b)),
-    wait_ms: mergeTimes(a.wait_ms, b.wait_ms, share),
-    run_ms: mergeTimes(a.run_ms, b.run_ms, share),
   };
 }
 

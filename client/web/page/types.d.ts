@@ -163,6 +163,25 @@ interface Queue {
   run_ms: Times | null;
 }
 
+/** One kind in one queue. */
+interface Kind {
+  queue: string;
+  kind: string;
+  ready: number;
+  running: number;
+  scheduled: number;
+  blocked: number;
+  failing: number;
+  parked: number;
+  counting: boolean;
+  omitted: number;
+  submitted_per_s: number;
+  completed_per_s: number;
+  failed_per_s: number;
+  busy_slots_1m: number;
+  run_ms: Times | null;
+}
+
 interface WaitingKinds {
   queue: string;
   kinds: { kind: string; oldest_waiting_s: number; no_worker: boolean }[] | null;
@@ -376,6 +395,7 @@ interface History {
   step_s: number;
   points: number;
   limit: number;
-  queues: (Figures & { queue: string })[];
+  queues?: (Figures & { queue: string })[];
+  kinds?: (Figures & { queue: string; kind: string })[];
   others: Figures | null;
 }

@@ -69,6 +69,9 @@ class Text(unittest.TestCase):
     def test_forecast(self):
         subprocess.run(["node", PAGE / "forecast.js"], timeout=60, check=True)
 
+    def test_which_kinds_got_worse(self):
+        subprocess.run(["node", PAGE / "changes.js"], timeout=120, check=True)
+
 
 @unittest.skipUnless(shutil.which("node"), "node is not installed")
 @unittest.skipUnless((PAGE / "node_modules/playwright-core").exists(),

@@ -206,7 +206,7 @@ static void reload_history(struct fixture *f, struct queue_history_file *file)
 {
     queue_history_fini(&f->history);
     assert_int_equal(queue_history_init(&f->history), 0);
-    queue_history_file_init(file, f->folder);
+    queue_history_file_init(file, f->folder, "history");
     assert_true(queue_history_file_load(file, &f->history));
     assert_int_equal(queue_history_rebuild_index(&f->history), 0);
 }
@@ -248,7 +248,7 @@ static void test_the_file_restores_the_history_and_is_locked(void **state)
     /* A second process cannot open the file until the first has closed it. */
     struct queue_history second;
     assert_int_equal(queue_history_init(&second), 0);
-    queue_history_file_init(&other, f->folder);
+    queue_history_file_init(&other, f->folder, "history");
     assert_false(queue_history_file_load(&other, &second));
     queue_history_file_fini(&file);
     assert_true(queue_history_file_load(&other, &second));
@@ -329,16 +329,41 @@ static void test_an_unusable_path_does_not_stop_the_history(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
-    queue_history_file_init(&file, "/dev/null/history");
+    queue_history_file_init(&file, "/dev/null/history", "history");
     assert_true(queue_history_file_load(&file, &f->history));
     record_sample(&f->history, BEGIN, "mail", 3, 1, 20);
     queue_history_file_write_changes(&file, &f->history);
     queue_history_file_fini(&file);
     assert_int_equal(mkdir(f->file, 0700), 0);
-    queue_history_file_init(&file, f->folder);
+    queue_history_file_init(&file, f->folder, "history");
     assert_true(queue_history_file_load(&file, &f->history));
     queue_history_file_fini(&file);
     assert_int_equal(rmdir(f->file), 0);
+}
+
+static void test_an_idle_kind_gives_way_and_an_absent_one_has_no_jobs(void **state)
+{
+    struct queue_history *h = &((struct fixture *)*state)->history;
+    char name[32];
+    h->idle_s = 60;
+    queue_history_begin_sample(h, BEGIN);
+    for (int i = 0; i < QUEUE_HISTORY_QUEUES; i++) {
+        (void)snprintf(name, sizeof name, "q rare%d", i);
+        add_queue_figures(h, name, 1, 1, 20);
+    }
+    record_sample(h, BEGIN + 30, "q rare0", 1, 1, 20);
+    record_sample(h, BEGIN + 40, "q busy", 1, 1, 20);
+    assert_int_equal(column_index_of_queue(h, "q busy"), QUEUE_HISTORY_OTHERS);
+    record_sample(h, BEGIN + 100, "q busy", 1, 1, 20);
+    queue_history_fill_absent(h);
+    assert_int_not_equal(column_index_of_queue(h, "q busy"), QUEUE_HISTORY_OTHERS);
+
+    uint32_t kept = column_index_of_queue(h, "q rare0");
+    const struct queue_history_row *row =
+        &h->rows[queue_history_row_index(&queue_history_spans[0], BEGIN + 100)];
+    assert_int_not_equal(kept, QUEUE_HISTORY_OTHERS);
+    assert_true(row->cells[kept].figures[QUEUE_HISTORY_completed] == 0);
+    assert_true(isnan(row->cells[kept].figures[QUEUE_HISTORY_run_p50]));
 }
 
 int main(void)
@@ -350,6 +375,7 @@ int main(void)
         TEST(test_the_figures_of_two_brokers_are_combined),
         TEST(test_queues_beyond_the_limit_share_one_column),
         TEST(test_the_file_restores_the_history_and_is_locked),
+        TEST(test_an_idle_kind_gives_way_and_an_absent_one_has_no_jobs),
         TEST(test_a_foreign_file_is_moved_aside),
         TEST(test_damage_loses_only_its_row),
         TEST(test_a_truncated_file_is_read_without_a_crash),
