@@ -477,6 +477,7 @@ if [ -n "$keep" ]; then
         echo "open $url in your browser"
     fi
     echo "the cluster runs until Ctrl-C; in another terminal, try:"
+    echo "  $program --broker $frontend top"
     echo "  $program --broker $frontend parked list"
     echo "  $program --broker $frontend submit package.verify '$args' --queue $QUEUE --wait"
     echo "  $program --broker $frontend schedule show $SCHEDULE"

@@ -56,10 +56,14 @@ class Uses(Case):
         self.enter(here, "muster wait --batch docs", "5 of 5 completed")
         self.assertEqual(len(list(self.cluster.folder.glob("here/tour/*.md.gz"))), 5)
 
-        [tail] = readme_blocks("Tail the live feed")
+        tail, screen = readme_blocks("Tail the live feed")
         monitor, submit = tail.splitlines()
         self.enter(here, monitor, "1 worker")
         self.enter(here, submit, r"job\.started.*job\.completed")
+        snapshot = self.enter(here, "muster top; echo END", "(.*)^END\n")[1]
+        for title in "QUEUE", "KIND", "WORKER":
+            shown, real = (re.search(f"^{title} .*", text, re.M)[0] for text in (screen, snapshot))
+            self.assertEqual(shown.split()[:4], real.split()[:4])
 
         broker, worker = readme_blocks("Add workers on other hosts")
         self.enter(here, broker, "musterd: ready")
