@@ -68,6 +68,8 @@ void kind_meters_fini(struct core *core)
     LIST_FOREACH_SAFE (it, &core->kind_meters.all) {
         kind_meter_close(core, CONTAINER_OF(it, struct kind_meter, link)->lane);
     }
+    free(core->kind_meters.nobodys.run_times);
+    free(core->kind_meters.nobodys.span);
 }
 
 bool kind_meter_offer_metrics(struct core *core, struct lane *lane, uint64_t jobs)
