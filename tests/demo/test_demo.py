@@ -224,7 +224,8 @@ class Demo(unittest.TestCase):
         text = self.read_until(process, r"monitor\n", seconds=120)
         commands = re.findall(r"^  (\S*muster --broker .*|curl .*)$", text, re.M)
         web = (pathlib.Path(BIN) / "muster-web").exists()
-        self.assertEqual(len(commands), 4 + web)
+        self.assertEqual(len(commands), 5 + web)
+        self.assertTrue(commands[0].endswith(" top"), commands[0])
         for command in commands:
             ends = not command.endswith("monitor")
             try:
