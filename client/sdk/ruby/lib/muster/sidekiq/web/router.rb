@@ -10,7 +10,7 @@ module Muster
         PAGE = Page.new(user: ->(env) { env["REMOTE_USER"].to_s.b[/.+/] || "Sidekiq::Web" })
         # These are listed here, so that other routes do not depend on an answer from muster web.
         PAGE_PATHS = %w[home jobs job batches batch orders errors workers schedules queue
-                        healthz readyz].freeze
+                        kinds kind healthz readyz].freeze
         STATES = { "busy" => "running", "retries" => "failing", "scheduled" => "scheduled",
                    "morgue" => "parked" }.freeze
         FIGURES = { processed: :processed, failed: :failed, busy: :workers_size,
