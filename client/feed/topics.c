@@ -45,7 +45,7 @@ bool topics_add(struct topics *t, const char *word, const char **ret_near)
 static bool word_wants(const char *word, struct slice topic)
 {
     size_t len = strlen(word);
-    if (topic.len < len || memcmp(topic.data, word, len) != 0)
+    if (!slice_begins_with(topic, slice_of(word, len)))
         return false;
     if (topic.len == len)
         return true;

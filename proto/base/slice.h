@@ -43,6 +43,14 @@ static inline bool slice_is(struct slice a, const char *text)
     return slice_eq(a, slice_str(text));
 }
 
+/* Orders by bytes, as strcmp() does. */
+static inline int slice_compare(struct slice a, struct slice b)
+{
+    size_t shorter = a.len < b.len ? a.len : b.len;
+    int order = shorter ? memcmp(a.data, b.data, shorter) : 0;
+    return order ? order : (a.len > b.len) - (a.len < b.len);
+}
+
 static inline bool slice_begins_with(struct slice text, struct slice start)
 {
     return text.len >= start.len && slice_eq(slice_of(text.data, start.len), start);

@@ -16,7 +16,7 @@ static int fail_with_reason(char *why, size_t why_size, const char *what)
 
 static bool begins_with(struct slice text, const char *scheme)
 {
-    return text.len >= strlen(scheme) && memcmp(text.data, scheme, strlen(scheme)) == 0;
+    return slice_begins_with(text, slice_str(scheme));
 }
 
 /* Returns the length of the first endpoint, which ends at a comma that is followed by tcp:// or

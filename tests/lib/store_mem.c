@@ -38,13 +38,6 @@ static struct mem_engine *mem_of(struct engine *e)
     return (struct mem_engine *)(void *)e;
 }
 
-static int compare(struct slice a, struct slice b)
-{
-    size_t shorter = a.len < b.len ? a.len : b.len;
-    int order = shorter ? memcmp(a.data, b.data, shorter) : 0;
-    return order ? order : (a.len > b.len) - (a.len < b.len);
-}
-
 static uint64_t size_of(const struct node *n)
 {
     return NODE_BYTES + n->key.len + n->value.len;
@@ -73,7 +66,7 @@ static struct node *find(struct node *head, struct slice key, struct node *befor
 {
     struct node *at = head, *beyond = NULL; /* the last one that was not below it */
     for (unsigned level = head->levels; level-- > 0;) {
-        while (at->next[level] != beyond && compare(at->next[level]->key, key) < 0)
+        while (at->next[level] != beyond && slice_compare(at->next[level]->key, key) < 0)
             at = at->next[level];
         beyond = at->next[level];
         if (before)
@@ -85,7 +78,7 @@ static struct node *find(struct node *head, struct slice key, struct node *befor
 static struct node *find_exact(struct node *head, struct slice key)
 {
     struct node *n = find(head, key, NULL);
-    return n && compare(n->key, key) == 0 ? n : NULL;
+    return n && slice_compare(n->key, key) == 0 ? n : NULL;
 }
 
 static void link_node(struct mem_engine *m, enum table table, struct node *n)
@@ -248,7 +241,7 @@ static int mem_next(struct cursor *c)
 {
     struct key *at = c->handle;
     struct node *n = find(mem_of(c->engine)->heads[c->table], key_slice(at), NULL);
-    if (n && compare(n->key, key_slice(at)) == 0)
+    if (n && slice_compare(n->key, key_slice(at)) == 0)
         n = n->next[0];
     return stand_on(c, n);
 }

@@ -190,18 +190,12 @@ void core_on_defaults_set(struct core *core, const struct event *e)
 
 /* ---- reporting defaults ---- */
 
-int compare_names(struct slice a, struct slice b)
-{
-    int order = memcmp(a.data, b.data, a.len < b.len ? a.len : b.len);
-    return order ? order : (a.len > b.len) - (a.len < b.len);
-}
-
 static int compare_defaults(const void *a, const void *b)
 {
     const struct defaults *x = a, *y = b;
     if (x->of_kind != y->of_kind)
         return x->of_kind ? -1 : 1;
-    return compare_names(x->name, y->name);
+    return slice_compare(x->name, y->name);
 }
 
 /* Leaves out queues that the sender's key does not include. Replies at once, because replies that

@@ -18,8 +18,6 @@ void waiters_tick(struct core *core);
 void waiters_fini(struct core *core);
 
 /* ---- defaults.c ---- */
-/* Compares two names of queues or kinds, as for qsort(). */
-int compare_names(struct slice a, struct slice b);
 void defaults_init(struct core *core);
 void defaults_fini(struct core *core);
 void defaults_boot(struct core *core, const struct boot *boot);

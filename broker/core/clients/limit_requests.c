@@ -64,7 +64,7 @@ static int compare_limits(const void *a, const void *b)
     const struct limit_row *x = &((const struct limit_view *)a)->row;
     const struct limit_row *y = &((const struct limit_view *)b)->row;
     bool alike = (x->scope == LIMIT_OF_KIND) == (y->scope == LIMIT_OF_KIND);
-    int order = alike ? compare_names(x->name, y->name) : 0;
+    int order = alike ? slice_compare(x->name, y->name) : 0;
     return order ? order : x->scope - y->scope;
 }
 

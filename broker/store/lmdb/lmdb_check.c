@@ -61,9 +61,7 @@ static int key_order(enum tree tree, struct slice a, struct slice b)
         uint64_t l = number_at(a.data, 8), r = number_at(b.data, 8);
         return (l > r) - (l < r);
     }
-    size_t shorter = a.len < b.len ? a.len : b.len;
-    int order = shorter ? memcmp(a.data, b.data, shorter) : 0;
-    return order ? order : (a.len > b.len) - (a.len < b.len);
+    return slice_compare(a, b);
 }
 
 static bool check_tree(struct checking *c, struct db db, enum tree tree);

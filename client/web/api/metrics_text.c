@@ -362,18 +362,11 @@ static const struct metric metrics[] = {
 
 /* ---- the page ---- */
 
-static int compare_texts(struct slice x, struct slice y)
-{
-    size_t shorter = x.len < y.len ? x.len : y.len;
-    int order = shorter ? memcmp(x.data, y.data, shorter) : 0;
-    return order ? order : (x.len > y.len) - (x.len < y.len);
-}
-
 static int compare_by_name(const void *a, const void *b)
 {
     const struct entry *x = a, *y = b;
-    int order = compare_texts(x->queue, y->queue);
-    return order ? order : compare_texts(x->name, y->name);
+    int order = slice_compare(x->queue, y->queue);
+    return order ? order : slice_compare(x->name, y->name);
 }
 
 static void format_entry_labels(struct page *p, const struct metrics_broker *b, enum subject of,
