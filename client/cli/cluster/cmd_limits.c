@@ -238,7 +238,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
 {
     static const struct totals totals_of_limits = {{
         [TOTAL_IDENTITY] =
-            "queue kind group_key each_group concurrency rate burst max_waiting held_by",
+            "queue, kind, group_key, each_group, concurrency, rate, burst, max_waiting, held_by",
         [TOTAL_SUM] = "used",
         [TOTAL_HIGHEST] = "held_until",
     }};

@@ -53,16 +53,8 @@ static void print_queues(const struct cli *cli, json_t *rows)
         {"RUN", "run_ms.p95", TABLE_MS},
         {0},
     };
-    size_t i;
-    json_t *row;
     totals_merge_broker_rows(cli, rows, &totals_of_queues);
-    json_array_foreach(rows, i, row)
-    {
-        /* a job that waits for its group's turn is not ready, but only lacks a worker */
-        json_t *waiting = json_object_get(row, "oldest_waiting_s");
-        if (json_number_value(waiting) > json_number_value(json_object_get(row, "oldest_ready_s")))
-            (void)json_object_set(row, "oldest_ready_s", waiting);
-    }
+    totals_take_longest_wait(rows);
     if (json_array_size(rows) == 0)
         cli_note(cli, "no queues: a queue is created when its first job is submitted");
     table_drop_unused(columns, rows, (const char *[]){"blocked", "failing", NULL});

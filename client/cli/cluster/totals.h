@@ -13,7 +13,7 @@ enum total_rule {
     TOTAL_RULES
 };
 
-/* The keys to which each rule applies, separated by spaces. A key without a rule keeps its value
+/* The keys to which each rule applies, separated by commas. A key without a rule keeps its value
  * only if the brokers agree, and otherwise becomes null. */
 struct totals {
     const char *keys[TOTAL_RULES];
@@ -32,6 +32,9 @@ static inline double row_number(const json_t *row, const char *key)
     return json_number_value(json_object_get(row, key));
 }
 double rows_sum(const json_t *rows, const char *key);
+/* Raises each queue's "oldest_ready_s" to its "oldest_waiting_s". A job that waits for its group's
+ * turn is not ready, but only lacks a worker. */
+void totals_take_longest_wait(json_t *queues);
 /* Gives each merged worker "mean_ms", the mean time of its runs, unless it has had none. */
 void totals_add_mean_run_time(json_t *workers);
 

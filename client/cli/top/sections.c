@@ -29,6 +29,7 @@ static void prepare_queues(json_t *rows)
 {
     size_t i;
     json_t *row;
+    totals_take_longest_wait(rows);
     json_array_foreach(rows, i, row)
     {
         const json_t *paused = json_object_get(row, "paused");
@@ -37,8 +38,6 @@ static void prepare_queues(json_t *rows)
                                                     : "";
         (void)json_object_set_new(row, "name", json_sprintf("%s%s", json_text(row, "queue"), note));
         add_waiting(row);
-        if (row_number(row, "oldest_waiting_s") > row_number(row, "oldest_ready_s"))
-            set_number(row, "oldest_ready_s", row_number(row, "oldest_waiting_s"));
     }
 }
 

@@ -49,14 +49,6 @@ static struct wire_token body_field(const struct body *b, const char *key)
     return field_wire_token(buf_slice(&b->packed), key);
 }
 
-static bool is_key_in_list(struct slice key, const char *keys)
-{
-    for (struct slice one; item_take(&keys, &one);)
-        if (slice_eq(one, key))
-            return true;
-    return false;
-}
-
 /* Checks that `object` is an object with no other keys than `keys`, which are separated by
  * commas. */
 static bool check_allowed_keys(const struct body *b, const char *what, struct slice object,
@@ -66,7 +58,7 @@ static bool check_allowed_keys(const struct body *b, const char *what, struct sl
     if (!pairs.left.data)
         return refuse_body(b, "%s must be a JSON object with the keys %s", what, keys);
     for (struct slice key, value; field_pair_next(&pairs, &key, &value);)
-        if (!is_key_in_list(key, keys))
+        if (!items_include(keys, key))
             return refuse_body(b, "%s has an unknown key \"%.*s\"; valid keys: %s", what,
                                key.len < 100 ? (int)key.len : 100, (const char *)key.data, keys);
     return true;

@@ -55,6 +55,14 @@ bool item_take(const char **list, struct slice *ret_item)
     return true;
 }
 
+bool items_include(const char *list, struct slice item)
+{
+    for (struct slice one; item_take(&list, &one);)
+        if (slice_eq(one, item))
+            return true;
+    return false;
+}
+
 bool switch_read(struct slice text, bool *ret)
 {
     *ret = slice_is(text, "true") || slice_is(text, "True") || slice_is(text, "TRUE");

@@ -29,6 +29,8 @@ bool text_contains(struct slice text, const char *part);
 /* Returns the next item of a comma-separated list, trimmed and possibly empty. *list is NULL after
  * the last one; then returns false. */
 bool item_take(const char **list, struct slice *ret_item);
+/* Whether such a list, which may be NULL, has this item. */
+bool items_include(const char *list, struct slice item);
 /* Reads true or false as YAML 1.2 spells them: also True and TRUE. Returns false for other text. */
 bool switch_read(struct slice text, bool *ret);
 
