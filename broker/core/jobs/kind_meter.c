@@ -150,14 +150,13 @@ void kind_meters_tick(struct core *core, uint32_t before)
 
 /* ---- reading ---- */
 
-void kind_meter_read(const struct core *core, const struct lane *lane, bool percentiles,
-                     struct figures *ret)
+void kind_meter_read(const struct core *core, const struct lane *lane, struct figures *ret)
 {
     const struct kind_meter *m = lane->meter;
     *ret = (struct figures){0};
     if (m)
         rates_read(core, &m->rates, ret);
-    if (!m || !m->run_times || !percentiles)
+    if (!m || !m->run_times)
         return;
     struct histogram sum = {0};
     for (int slot = 0; slot < METER_SLOTS; slot++)

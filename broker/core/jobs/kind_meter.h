@@ -44,8 +44,7 @@ void meters_count_failure(struct core *core, const struct job *job);
 /* Advances from the second `before` to the current one. */
 void kind_meters_tick(struct core *core, uint32_t before);
 void kind_meters_fini(struct core *core);
-/* Reads the rates of a lane and, if `percentiles` is set, its run times. All 0 without a meter. */
-void kind_meter_read(const struct core *core, const struct lane *lane, bool percentiles,
-                     struct figures *ret);
+/* Reads the rates and run times of a lane. All 0 without a meter. */
+void kind_meter_read(const struct core *core, const struct lane *lane, struct figures *ret);
 
 #endif

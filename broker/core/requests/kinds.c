@@ -43,8 +43,9 @@ struct candidate {
 
 static void read_measures(const struct core *core, const struct candidate *c, double ret[MEASURES])
 {
-    struct figures figures;
-    kind_meter_read(core, c->lane, false, &figures);
+    struct figures figures = {0};
+    if (c->lane->meter)
+        rates_read(core, &c->lane->meter->rates, &figures);
     ret[BY_TIME] = figures.per_s_1m[RATE_BUSY_MS];
     ret[BY_RUNS] = figures.per_s_1m[RATE_RUNS];
     ret[BY_FAILURES] = figures.per_s_1m[RATE_FAILED];
@@ -122,7 +123,7 @@ static void fill_kind(struct core *core, const struct candidate *c, bool metrics
     view->counts = *c->counts;
     view->running = lane_running(lane);
     view->counts.ready = c->counts->ready > view->running ? c->counts->ready - view->running : 0;
-    kind_meter_read(core, lane, true, &view->figures);
+    kind_meter_read(core, lane, &view->figures);
     struct span *span = metrics ? core_memory(core, 0, sizeof *span) : NULL;
     if (!span)
         return;

@@ -5,7 +5,7 @@ import { formatDuration, formatRate } from "./text.js";
 
 const GROWS_READY = 100; // fewer ready jobs do not count as growth
 
-/** Counts the jobs that are due and have not started. @param {Queue} queue */
+/** Counts the jobs that are due and have not started. @param {Queue | Kind} queue */
 export const countQueued = (queue) => queue.ready + (queue.blocked ?? 0);
 
 /** Whether jobs wait only because of limits or their order. @param {Queue} queue */

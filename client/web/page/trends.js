@@ -2,6 +2,7 @@
 
 import { get } from "./api.js";
 import { RECENT_MS, compareRuns, lastRestart } from "./changes.js";
+import { countQueued } from "./forecast.js";
 import { useRestarts } from "./history.js";
 import { CountingNote, keyOf, useKinds } from "./kind_rows.js";
 import { canRun } from "./kinds.js";
@@ -19,8 +20,6 @@ import { useMemo, useRef, useState } from "./vendor/hooks.js";
 
 const LIMIT = 500; // as many as have a history
 const MANY = 50; // more rows are shown on request
-
-const waitingOf = (/** @type {Kind} */ one) => one.ready + one.blocked;
 
 // ---- history ----
 
@@ -157,7 +156,7 @@ function KindRow({ kind, trend, change, busy, time }) {
       <${PercentCell} class="mid" of=${before?.failedShare} />
       <${PercentCell} class=${midIfZero(recent?.failedShare)} of=${recent?.failedShare}
         unit="failed" />
-      <${NumberCell} class=${midIfZero(waitingOf(kind))} of=${waitingOf(kind)} unit="waiting" />
+      <${NumberCell} class=${midIfZero(countQueued(kind))} of=${countQueued(kind)} unit="waiting" />
       <${NumberCell} class=${midIfZero(kind.parked)} of=${kind.parked} unit="parked" />
       <${NumberCell} class="wide" of=${kind.completed_per_s}
         text=${formatRate(kind.completed_per_s)} />
@@ -189,9 +188,9 @@ const sumOf = (kinds, measure) => kinds.reduce((sum, one) => sum + measure(one),
  * @param {Kind[]} kinds @param {number} busy */
 function useSteadyOrder(kinds, busy) {
   const { current: places } = useRef(/** @type {Map<string, number>} */ (new Map()));
-  const waiting = sumOf(kinds, waitingOf);
+  const waiting = sumOf(kinds, countQueued);
   const weight = (/** @type {Kind} */ one) =>
-    one.busy_slots_1m / (busy || 1) + waitingOf(one) / (waiting + MANY);
+    one.busy_slots_1m / (busy || 1) + countQueued(one) / (waiting + MANY);
   const placeOf = (/** @type {Kind} */ one) => places.get(keyOf(one)) ?? 0;
   const unplaced = kinds.filter((one) => !places.has(keyOf(one)));
   for (const one of unplaced.sort((a, b) => weight(b) - weight(a)))
