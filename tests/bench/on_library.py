@@ -39,7 +39,7 @@ from lib.rails import NEWER as NEWER_GEMS  # noqa: E402
 SDK = HERE.parents[1] / "client/sdk"
 PYTHON = "/usr/bin/python3"  # the one that has Debian's Celery
 RUN_S = 300
-PROCESSES = ("caller", "web", "broker", "worker", "handler", "postgres")
+PROCESSES = ("caller", "web", "broker", "worker", "handler", "postgres", "redis")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -281,9 +281,10 @@ def start_broker_web_and_worker(stage: Stage, language: Language) -> None:
 
 
 def start_redis_and_worker(stage: Stage, language: Language) -> None:
-    port = stage.enter_context(
+    port, pid = stage.enter_context(
         servers.serving(stage.bench.packages, "redis-server", stage.folder,
                         stage.settings["appendfsync"], adapt_environment=stage.server_environment))
+    stage.pids["redis"] = [pid]
     [stage.settings["redis"]] = stage.expose(port)
     stage.start_worker(*language.command("work", stage))
     stage.pids["handler"] += stage.pids.pop("worker")
@@ -344,7 +345,7 @@ def measure_figure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib
         raise servers.Failed(f"{tally['wrong']} jobs ran twice or never")
     if run.unit == "MB" and tally["at_once"] < min(load.slots, jobs):
         raise servers.Failed(f"only {tally['at_once']} jobs ran at once")
-    if (load.system == "muster" or load.unchanged) and run.unit != "MB":
+    if run.unit != "MB":
         bench.processor_us[run.name].append(
             {name: spent[name] / 1000 / jobs for name in PROCESSES if name in spent})
     if stage.cloud:

@@ -115,9 +115,10 @@ def add_processor_time(results, processor_us):
         ours = by_process(name)
         result["processor_us"] = {process: round(statistics.median(rounds), 1)
                                   for process, rounds in ours.items()}
-        if processor_us.get(result.get("beside")):
-            result["processor_to_beside"] = median_ratio(ours["all"],
-                                                         by_process(result["beside"])["all"])
+        beside = result.get("beside", "")
+        for key, other in ("beside", beside), ("default", beside + runs.DEFAULT):
+            if processor_us.get(other):
+                result[f"processor_to_{key}"] = median_ratio(ours["all"], by_process(other)["all"])
         if "to_older" in result:
             result["processor_to_older"] = {
                 process: median_ratio(ours[process], rounds)
@@ -204,6 +205,9 @@ def processor_table(results, language):
             rows.append(cells + [str(spent.get(name, "")) for name in columns])
         if ratios := result.get("processor_to_older"):
             rows.append(["", "x older", *(times(ratios.get(name)) for name in columns)])
+        for label, key in ("x default", "default"), ("x always", "beside"):
+            if ratio := result.get(f"processor_to_{key}"):
+                rows.append(["", label, *[""] * len(on_library.PROCESSES), times(ratio)])
     return ["Microseconds of processor time for a job:", "", *markdown(rows), ""]
 
 

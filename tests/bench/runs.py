@@ -124,9 +124,7 @@ def pair(language, name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit
                    f"callers: {callers}; jobs in a call: {batch}; slots: {slots}", unit=unit,
                    on_library=load, beside=beside, server="redis-server" if system == peer else "")
     peer = on_library.LANGUAGES[language].peer
-    found = [run("muster", jobs[0], beside=f"{name}-{peer}")]
-    if "unchanged" not in details:
-        found.append(run("muster", jobs[0], OLDER))
+    found = [run("muster", jobs[0], beside=f"{name}-{peer}"), run("muster", jobs[0], OLDER)]
     if "pause_ms" in details:
         found.append(run("muster", jobs[0], "-spool", "each second", f"{name}-{peer}", spool=True))
     for count in jobs[1:]:
@@ -164,6 +162,8 @@ LIBRARY_RUNS = {
               unchanged=True),
         *pair("node", "unchanged-orders", "unchanged: orders of 1 KB, 1,000 in a call",
               (12_000, 12_000), 2, 1000, 50, order_bytes=1000, unchanged=True),
+        *pair("node", "unchanged-10kb", "unchanged: orders of 10 KB, 1,000 in a call",
+              (4_000, 4_000), 2, 1000, 50, order_bytes=10_000, unchanged=True),
         *pair("node", "unchanged-one-slot", "unchanged: 1,000 in a call, one slot", (3_000, 3_000),
               1, 1000, 1, unchanged=True),
     ),
@@ -180,6 +180,8 @@ LIBRARY_RUNS = {
               unchanged=True, backlog=True),
         *pair("ruby", "unchanged-orders", "unchanged: a backlog of 1 KB orders", (10_000, 10_000),
               1, 1000, 10, order_bytes=1000, unchanged=True, backlog=True),
+        *pair("ruby", "unchanged-10kb", "unchanged: orders of 10 KB, 1,000 in a call",
+              (4_000, 4_000), 1, 1000, 10, order_bytes=10_000, unchanged=True),
         *pair("ruby", "unchanged-memory", "unchanged: a Rails worker, ten slots", (200, 200), 1,
               1000, 10, 200, "MB", rails=True, unchanged=True),
     ),
@@ -365,7 +367,7 @@ class Bench:
                 command = [str(self.load_programs / "bare_limit"), str(folder),
                            str(self.jobs(run)), str(run.per_frame), str(PAYLOAD)]
                 return self.rate(run, servers.call(command, RUN_S))
-            with servers.serving(self.packages, run.server, folder, *run.options) as port:
+            with servers.serving(self.packages, run.server, folder, *run.options) as (port, _):
                 return self._load(run, port)
 
     def _load(self, run, port):

@@ -105,7 +105,7 @@ def version(packages, name):
 
 @contextlib.contextmanager
 def serving(packages, name, folder, *options, adapt_environment=dict):
-    """Starts the server on a free port, gives the port, and ends the server."""
+    """Starts the server on a free port, gives the port and the process ID, and ends the server."""
     path = find(packages, name)
     with open(folder / "output", "wb") as log:
         for _ in range(TRIES):
@@ -114,7 +114,7 @@ def serving(packages, name, folder, *options, adapt_environment=dict):
                            adapt_environment(packages.environment()))
             try:
                 if wait_for(server, port):
-                    yield port
+                    yield port, server.pid
                     return
             finally:
                 stop(server)

@@ -68,9 +68,9 @@ class Peers:
     @contextlib.contextmanager
     def running_bullmq(self, appendfsync):
         modules = self.packages.npm("bullmq", "ioredis")
-        with servers.serving(self.packages, "redis-server", self.folder, appendfsync) as redis, \
-                self.running_server("node", HERE / "bullmq_http.mjs", str(redis), modules) as port:
-            yield port
+        with servers.serving(self.packages, "redis-server", self.folder, appendfsync) as (redis, _):
+            with self.running_server("node", HERE / "bullmq_http.mjs", str(redis), modules) as port:
+                yield port
 
     def starters_by_name(self):
         return {"muster": self.running_muster, "libmicrohttpd": self.running_bare_http,

@@ -23,6 +23,7 @@ import servers
 HERE = pathlib.Path(__file__).resolve().parent
 BUILD = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else pathlib.Path("build")
 DEADLINE_S = 100  # generous: the disk may be busy
+POSITIVE = r" +[\d.]*[1-9][\d.]* \|"  # a table's cell
 
 
 def bench(*options, data):
@@ -114,7 +115,20 @@ class Smoke(unittest.TestCase):
             self.skipTest(done.stderr)
         self.assertTrue((checkout / "imported").exists())
         for system in ("muster", "x older", "older muster"):  # six processes, and their sum
-            self.assertRegex(done.stdout, rf"\| {system} +\|( +[\d.]*[1-9][\d.]* \|){{7}}")
+            self.assertRegex(done.stdout, rf"\| {system} +\|({POSITIVE}){{6}} +\|{POSITIVE}")
+
+    def test_unchanged_code_beside_redis_and_its_processor_time(self):
+        done = subprocess.run(
+            bench("--language", "ruby", "--only", "unchanged-10kb", "--jobs", "1500", "--rounds",
+                  "1", "--json", data=self.data),
+            capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        if "left out" in done.stderr:
+            self.skipTest(done.stderr)
+        muster, default, _ = json.loads(done.stdout)["results"]
+        self.assertGreater(default["processor_us"]["redis"], 0)
+        ratio = muster["processor_us"]["all"] / default["processor_us"]["all"]
+        self.assertAlmostEqual(muster["processor_to_default"], ratio, delta=0.01)
 
     def test_commands_beside_xargs(self):
         done = subprocess.run(
