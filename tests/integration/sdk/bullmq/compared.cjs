@@ -8,7 +8,9 @@ const HOUR = 3_600_000;
 const range = (count) => [...Array(count).keys()];
 const failure = (promise) =>
   promise.then(Boolean, ({ message }) => message.replace(/ \w*\d\w*/, " ID"));
-const fail = (message) => () => Promise.reject(new Error(message));
+// muster keeps 4,000 characters of stack traces, and the length of real ones depends on the paths.
+const fail = (message) => () =>
+  Promise.reject(Object.assign(new Error(message), { stack: `Error: ${message}\n    at fail` }));
 const summary = (job) => job && [job.name, job.data, job.returnvalue, job.failedReason];
 const ended = (job) => until(async () => /completed|failed|unknown/.test(await job.getState()));
 
