@@ -24,12 +24,16 @@ void buf_clear(struct buf *b, size_t kept);
 /* Makes room for `more` bytes and returns a pointer to it, or NULL (see b->error). Does not change
  * len. */
 uint8_t *buf_reserve(struct buf *b, size_t more);
+/* Whether `len` more bytes can be written without a call of buf_reserve(). */
+static inline bool buf_has_room(const struct buf *b, size_t len)
+{
+    return !b->error && len < b->cap - b->len && b->cap <= b->max;
+}
 /* Copies `len` bytes to the end: all of them or none. Returns 0 or the buffer's error. It is inline
  * because encoders call it for single bytes. */
 static inline int buf_append(struct buf *b, const void *data, size_t len)
 {
-    bool has_room = !b->error && len < b->cap - b->len && b->cap <= b->max;
-    if (!has_room && !buf_reserve(b, len))
+    if (!buf_has_room(b, len) && !buf_reserve(b, len))
         return b->error;
     if (len == 0)
         return 0;

@@ -4,8 +4,12 @@
 
 #include "proto/base/slice.h"
 #include "proto/base/text/text.h"
+#include "proto/base/wire_read.h"
 
 #define JSON_UNICODE_ESCAPE_BYTES 6u /* \uXXXX */
+/* Most strings are shorter than this, and need no escape. They are copied together with what
+ * follows them, since copying a fixed number of bytes needs no call. */
+#define JSON_SHORT_BYTES (WIRE_FIXSTR_MAX + 1)
 
 /* Returns the UTF-16 unit of the \uXXXX at the start of `text`, or -1 if there is none. */
 static inline int32_t json_parse_unicode_escape(struct slice text)

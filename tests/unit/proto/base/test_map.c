@@ -189,6 +189,19 @@ static void test_hash_is_stable(void **state)
     assert_true(hash_bytes(slice_str("a longer key, of thirty-two bytes")) == 0x3245b3dd00854c93u);
 }
 
+/* The expected sum is that of the released versions. */
+static void test_hash_is_stable_at_each_length(void **state)
+{
+    (void)state;
+    uint8_t bytes[24];
+    uint64_t sum = 0;
+    for (size_t i = 0; i < sizeof(bytes); i++)
+        bytes[i] = (uint8_t)(0xff - 7 * i);
+    for (size_t len = 0; len <= sizeof(bytes); len++)
+        sum = sum * 31 + hash_bytes(slice_of(bytes, len));
+    assert_true(sum == 0xec36e9ddb86a67fdu);
+}
+
 /* One bit of the input changes about half of the output's. */
 static void test_hash_avalanche(void **state)
 {
@@ -216,6 +229,7 @@ int main(void)
         cmocka_unit_test(test_strmap),
         cmocka_unit_test(test_strmap_binary_keys),
         cmocka_unit_test(test_hash_is_stable),
+        cmocka_unit_test(test_hash_is_stable_at_each_length),
         cmocka_unit_test(test_hash_avalanche),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -99,6 +99,19 @@ static void test_refused(void **state)
         assert_int_equal(wire_value_check(rows[i]), MUSTER_EPROTO);
 }
 
+static void test_a_fixstr_of_each_length_is_read_only_if_it_is_whole(void **state)
+{
+    (void)state;
+    for (size_t len = 0; len <= WIRE_FIXSTR_MAX; len++) {
+        uint8_t bytes[1 + WIRE_FIXSTR_MAX] = {(uint8_t)(WIRE_FIXSTR + len)};
+        struct wire_token token = one(slice_of(bytes, 1 + len));
+        assert_int_equal(token.kind, WIRE_STR);
+        assert_ptr_equal(token.bytes.data, bytes + 1);
+        assert_int_equal(token.bytes.len, len);
+        assert_int_equal(wire_value_check(slice_of(bytes, len)), MUSTER_EPROTO);
+    }
+}
+
 static void test_depth(void **state)
 {
     (void)state;
@@ -184,10 +197,14 @@ static void test_strs(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_integers), cmocka_unit_test(test_others),
-        cmocka_unit_test(test_refused),  cmocka_unit_test(test_depth),
-        cmocka_unit_test(test_skip),     cmocka_unit_test(test_writers),
+        cmocka_unit_test(test_integers),
+        cmocka_unit_test(test_others),
+        cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_depth),
+        cmocka_unit_test(test_skip),
+        cmocka_unit_test(test_writers),
         cmocka_unit_test(test_strs),
+        cmocka_unit_test(test_a_fixstr_of_each_length_is_read_only_if_it_is_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -268,6 +268,80 @@ static void test_plain_text_ends_at_each_special_byte(void **state)
     }
 }
 
+/* A string on its own is printed without the shortcut for short ones, so it shows what to expect.
+ */
+static void check_string_in_container(struct slice text, bool is_key)
+{
+    static const char padding[] = "padding that is longer than any short string";
+    struct buf value, want;
+    buf_init(&value, ROOM);
+    buf_init(&want, ROOM);
+    wire_str(&value, text);
+    assert_int_equal(buf_append(&want, is_key ? "{" : "[", 1), 0);
+    assert_int_equal(msgpack_to_json(buf_slice(&value), &want), 0);
+    assert_int_equal(buf_printf(&want, is_key ? ":\"%s\"}" : ",\"%s\"]", padding), 0);
+    (void)compare_with_reference(buf_slice(&want), ROOM);
+    buf_reset(&value);
+    if (is_key)
+        wire_map(&value, 1);
+    else
+        wire_array(&value, 2);
+    wire_str(&value, text);
+    wire_cstr(&value, padding);
+    assert_int_equal(buf_append(&want, "", 1), 0);
+    assert_printed(&value, (const char *)want.data);
+
+    buf_reset(&want);
+    (void)buf_printf(&want, is_key ? "{\"%.*s\":\"%s\"}" : "[\"%.*s\",\"%s\"]", SLICE_FMT(text),
+                     padding);
+    (void)compare_with_reference(buf_slice(&want), ROOM);
+    buf_fini(&value);
+    buf_fini(&want);
+}
+
+static void test_short_strings_with_a_special_byte_at_each_place(void **state)
+{
+    static const uint8_t bytes[] = {0, 0x1f, ' ', '"', '\\', 0x7f, 0x80, 0xa5, 0xff};
+    uint8_t text[JSON_SHORT_BYTES + 2];
+    (void)state;
+    for (size_t len = 0; len <= sizeof text; len++)
+        for (size_t at = 0; at <= len && at < sizeof text; at++)
+            for (size_t i = 0; i < COUNT(bytes); i++) {
+                memset(text, 'a', sizeof text);
+                text[at] = bytes[i];
+                check_string_in_container(slice_of(text, len), false);
+                check_string_in_container(slice_of(text, len), true);
+            }
+}
+
+/* The buffers have exactly the room that they may use, so that ASan sees a write beyond it. */
+static void test_short_strings_stay_within_the_room(void **state)
+{
+    static const char text[] = "{\"\":[\"a\",\"thirty-one bytes, and not more.\",\"b\"],"
+                               "\"key\":\"thirty-one bytes, and not more.\",\"c\":\"d\"}";
+    char why[256];
+    struct buf value, out;
+    (void)state;
+    buf_init(&value, ROOM);
+    assert_int_equal(json_to_msgpack(text, strlen(text), &value, why, sizeof why), 0);
+    uint8_t *exact = memcpy(malloc(value.len), value.data, value.len);
+    for (size_t room = 1; room <= sizeof text; room++) {
+        buf_init(&out, room);
+        int error = msgpack_to_json(slice_of(exact, value.len), &out);
+        assert_int_equal(error, room < strlen(text) ? MUSTER_EFULL : 0);
+        assert_true(slice_is(buf_slice(&out), error ? "" : text));
+        buf_fini(&out);
+
+        buf_init(&out, room);
+        assert_non_null(buf_reserve(&out, room));
+        error = json_to_msgpack(text, strlen(text), &out, why, sizeof why);
+        assert_true(error ? room < value.len : slice_eq(buf_slice(&out), buf_slice(&value)));
+        buf_fini(&out);
+    }
+    free(exact);
+    buf_fini(&value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +353,8 @@ int main(void)
         cmocka_unit_test(test_numbers_are_read_and_printed_as_libc_does),
         cmocka_unit_test(test_unix_times_are_printed_as_libc_does),
         cmocka_unit_test(test_plain_text_ends_at_each_special_byte),
+        cmocka_unit_test(test_short_strings_with_a_special_byte_at_each_place),
+        cmocka_unit_test(test_short_strings_stay_within_the_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
