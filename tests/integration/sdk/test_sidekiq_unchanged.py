@@ -198,6 +198,53 @@ class Features(Unchanged):
         self.run_to_end("ruby", "-rmuster", "-e", "exit $LOADED_FEATURES.grep(/sidekiq/).empty?")
 
 
+class Arguments(Unchanged):
+    """What a push accepts is the same whether Sidekiq or muster has checked the types."""
+
+    ACCEPTED = {
+        "[2**64 - 1, -2**63, 0.00012345678901234567]": [2**64 - 1, -2**63, 0.00012345678901234567],
+        r'["\0", "9" * 30, { "\\u0000" => 1 }]': ["\0", "9" * 30, {"\\u0000": 1}],
+        '["é".b, "é".encode("ISO-8859-1"), 10**18]': ["é", "é", 10**18],
+        "29.times.reduce(1) { |inner, _| [inner] }": json.loads("[" * 29 + "1" + "]" * 29)}
+    CONVERTED = {"[:a, { b: 1 }, 1..2]": ["a", {"b": 1}, "1..2"], '{ a: 1, "a" => 2 }': {"a": 2}}
+    REFUSED = {"2**64": 'args["args"][0] does not fit in 64 bits',
+               '{ "a" => -2**63 - 1 }': 'args["args"][0]["a"] does not fit in 64 bits',
+               r'{ "\0" => 1 }': "has an invalid key",
+               "30.times.reduce(1) { |inner, _| [inner] }": "nested more than 31 levels deep",
+               "Float::NAN": "NaN"}
+
+    def check_pushes(self, setting, accepted):
+        pushes = [f"Echo.perform_async({code}).size" for code in (*accepted, *self.REFUSED)]
+        _, *said = self.evaluate(setting, *pushes)
+        self.assertEqual(said[:len(accepted)], [24] * len(accepted))
+        for words, message in zip(self.REFUSED.values(), said[len(accepted):], strict=True):
+            self.assertIn(words, str(message))
+        self.assertCountEqual([job["args"]["args"][0] for job in self.json("list")],
+                              accepted.values())
+
+    def test_with_strict_arguments(self):
+        self.check_pushes("Sidekiq.strict_args!", self.ACCEPTED)
+
+    def test_without_strict_arguments(self):
+        self.check_pushes("Sidekiq.strict_args!(false)", self.ACCEPTED | self.CONVERTED)
+
+    def test_with_the_installed_sidekiq(self):
+        self.use_sidekiq(newer=False)
+        self.check_pushes("Sidekiq.strict_args!(:warn)", self.ACCEPTED | self.CONVERTED)
+
+    def test_what_sidekiq_has_not_checked(self):
+        self.assertEqual(self.evaluate('Echo.muster_submission([{ a: 1, "a" => 2 }]).json')[0]
+                         .count('"a"'), 1)
+
+    def test_strict_arguments_are_not_walked_again(self):
+        small, large = self.evaluate("Echo.perform_async", *(f"""
+            calls = 0
+            trace = TracePoint.new(:call) {{ calls += 1 if _1.path.include?("/lib/muster") }}
+            trace.enable {{ Echo.perform_async([{{ "a" => 1 }}] * {count}) }}
+            calls""" for count in (1, 1000)))[1:]
+        self.assertLess(large, small + 1000)
+
+
 class Schedules(Unchanged):
     def sync(self, name, text):
         self.write_file(name, text)

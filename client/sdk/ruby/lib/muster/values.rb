@@ -8,12 +8,23 @@ module Muster
   module Values
     MAX_DEPTH = 31 # muster allows 32, and the line around the value is one of them
     INTEGERS = (-(2**63)...(2**64))
+    LONG_NUMBER = ("0" * 19).freeze # as many digits as 2**63 has
 
     # Args that have passed `check`, so that a Submission need not walk them again.
     Checked = Struct.new(:value)
 
     class << self
       def dump(value, name, symbol_keys: true) = JSON.generate(check(value, name, symbol_keys:))
+
+      # Like `dump`, for a value that has only JSON's own types. What is left to check shows in its
+      # text, and searching that takes an eighth of the time of a walk.
+      def dump_native(value, name)
+        json = JSON.generate(value, max_nesting: MAX_DEPTH)
+        check(JSON.parse(json), name) if suspect?(json) && !plain_json?(value, 0, false)
+        json
+      rescue JSON::NestingError
+        dump(value, name) # raises, and names the place
+      end
 
       def check(value, name, symbol_keys: true)
         return value if plain_json?(value, 0, symbol_keys)
@@ -59,6 +70,9 @@ module Muster
       end
 
       private
+
+      # Whether JSON text may have a NUL in a key, or an integer beyond 64 bits.
+      def suspect?(json) = json.include?('\u0000') || json.b.tr("1-9", "0").include?(LONG_NUMBER)
 
       def plain_array?(array, depth, symbol_keys)
         array.instance_of?(Array) && array.all? { plain_json?(_1, depth, symbol_keys) }

@@ -24,9 +24,10 @@ module Muster
         end
 
         # The jid is not the idempotency key: middleware and iterable jobs push the same jid again.
-        def build_submission(payload, **overrides)
+        # `native_args` says that the arguments are known to have only JSON's own types.
+        def build_submission(payload, native_args: false, **overrides)
           job_options = muster_options(payload)
-          job, args = convert(with_kept_options(payload, job_options))
+          job, args = convert(with_kept_options(payload, job_options), native_args)
 
           options = {
             **DEFAULTS,
@@ -109,17 +110,16 @@ module Muster
 
         # Returns the payload as JSON would leave it, and the job's args. Plain arguments skip the
         # round trip and a second check. They are encoded now, since the caller may change them.
-        def convert(payload)
-          unless Values.plain_json?(payload["args"], 1, false)
+        def convert(payload, native_args)
+          unless native_args || Values.plain_json?(payload["args"], 1, false)
             job = round_trip(payload)
             return [job, build_args(job)]
           end
 
           job = round_trip(payload.except("args"))
           job.update(payload.slice("args"))
-          args = build_args(job)
-          Values.check(args.except("args"), "#{Payload.kind_of(job)}: args")
-          [job, Submission::Encoded.new(JSON.generate(args))]
+          json = Values.dump_native(build_args(job), "#{Payload.kind_of(job)}: args")
+          [job, Submission::Encoded.new(json)]
         end
 
         def muster_options(payload)

@@ -12,7 +12,7 @@ module Muster
           check_pool(pool)
           update_enqueued_at(payloads)
 
-          outcomes = submit_all(payloads)
+          outcomes = submit_all(payloads, native_args: strict_args?)
           raise outcomes.first if outcomes in [SubmitError]
 
           SubmitManyError.raise_if_any(outcomes)
@@ -26,6 +26,12 @@ module Muster
         end
 
         private
+
+        # Whether Sidekiq has just refused arguments of other types than JSON's. Sidekiq 6 does so
+        # before its middleware, which may then add some.
+        def strict_args?
+          MAJOR >= 7 && ::Sidekiq::Config::DEFAULTS[:on_complex_arguments] == :raise
+        end
 
         # As in Sidekiq, a scheduled job has no enqueued_at until it is due.
         def update_enqueued_at(payloads)
