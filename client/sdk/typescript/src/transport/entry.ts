@@ -37,8 +37,10 @@ interface AnswerLine {
 }
 
 export const LINES_MAX = 1000;
-/** At most 1 MiB: small for muster web, and for nginx's default. */
-export const CHARACTERS_MAX = 2 ** 20 / 3;
+/** Small for muster web, and for nginx's default. */
+export const FULL_REQUEST_BYTES = 2 ** 20;
+/** For a link that may be slow, and for the spool, which gives a request only a second. */
+export const SMALL_REQUEST_BYTES = FULL_REQUEST_BYTES / 3;
 
 let keys: { pid: number | undefined; prefix: string; count: number } | undefined;
 
@@ -63,25 +65,28 @@ export function failUnsettled(entries: readonly Entry[], error: MusterError): vo
     entry.settle(new SubmitError(error, entry.mayExist, entry.key));
 }
 
+/** Returns the bytes of UTF-8, or an upper bound in runtimes that have no quick way to count. */
+const bytesOf = (text: string): number => globalThis.Buffer?.byteLength(text) ?? 3 * text.length;
+
 /** Returns the entries from `begin` on that fit into one request. */
-export function nextRequest(entries: readonly Entry[], begin: number): Entry[] {
+export function nextRequest(entries: readonly Entry[], begin: number, bytesMax: number): Entry[] {
   const endMax = Math.min(entries.length, begin + LINES_MAX);
   let end = begin;
-  let characters = 0;
+  let bytes = 0;
   while (end < endMax) {
     const entry = entries[end] as Entry;
-    characters += entry.line.length + 1;
-    if (characters > CHARACTERS_MAX && end > begin) break;
+    bytes += bytesOf(entry.line) + 1;
+    if (bytes > bytesMax && end > begin) break;
     end++;
   }
   return entries.slice(begin, end);
 }
 
-export function splitIntoRequests(entries: readonly Entry[]): Entry[][] {
+export function splitIntoSmallRequests(entries: readonly Entry[]): Entry[][] {
   const parts: Entry[][] = [];
   let begin = 0;
   while (begin < entries.length) {
-    const part = nextRequest(entries, begin);
+    const part = nextRequest(entries, begin, SMALL_REQUEST_BYTES);
     parts.push(part);
     begin += part.length;
   }
@@ -125,7 +130,7 @@ export async function postLines(
 ): Promise<Answer[]> {
   const body = lines.join("\n");
   // Only the bulk route reads a line that is too long to its end, so that its refusal arrives.
-  const mayBeTooLong = call.options.background && body.length > CHARACTERS_MAX;
+  const mayBeTooLong = call.options.background && body.length > SMALL_REQUEST_BYTES;
   let route = "/v1/jobs?";
   if (lines.length > 1 || mayBeTooLong) {
     route = "/v1/jobs/bulk?watch_tokens=true&";

@@ -111,6 +111,6 @@ export const nodeTransport: Transport = async ({
       });
     });
 
-    request.end(body);
+    request.end(body && Buffer.from(body)); // a string would first be joined with the headers
   });
 };

@@ -1,13 +1,15 @@
 // Sends submits: many in one request, and again with the same keys until they are confirmed.
 import { MusterError } from "../errors.js";
-import { state } from "../state.js";
+import { state, timeoutMs } from "../state.js";
 import {
   type Answer,
   type Entry,
+  FULL_REQUEST_BYTES,
   failUnsettled,
   generateKey,
   nextRequest,
   postLines,
+  SMALL_REQUEST_BYTES,
   unsettled,
 } from "./entry.js";
 import { type Failure, isOutage, isShardAway } from "./failure.js";
@@ -165,6 +167,9 @@ function refuseGroupsBehind(part: readonly Entry[], entries: Entry[], { inOrder 
   if (error) failUnsettled(entries.filter(keepsOrder), error);
 }
 
+/** Whether a request of three times the size would also have been answered well in time. */
+const wasQuick = (began: number) => performance.now() - began < timeoutMs() / 10;
+
 /**
  * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
  * get a second pass, so that they hold up no others.
@@ -176,11 +181,14 @@ export async function sendAllInOrder(
 ): Promise<void> {
   let open = entries;
   let sentCount = 0;
+  let bytesMax = SMALL_REQUEST_BYTES;
   while (sentCount < open.length) {
-    const part = nextRequest(open, sentCount);
+    const part = nextRequest(open, sentCount, bytesMax);
     sentCount += part.length;
 
+    const began = performance.now();
     const error = await sendUntilSettled(part, mode, waitForShards).catch(toMusterError);
+    if (!error && wasQuick(began)) bytesMax = FULL_REQUEST_BYTES;
     if (error) {
       const othersMayGoOn = !waitForShards && !mode.inOrder && isSingleBrokerFailure(part, error);
       if (!othersMayGoOn) return failUnsettled(entries, error);

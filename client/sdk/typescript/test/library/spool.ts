@@ -34,8 +34,10 @@ describe("the spool", () => {
   /** Runs a script to its end, beside a server that leaves its first submits unanswered. */
   async function run(t: TestContext, script: string, { unanswered = 0, env = {} } = {}) {
     const stored: unknown[] = [];
+    const bodyLengths: number[] = [];
     const server = http.createServer(async (request, response) => {
       const body = await text(request);
+      bodyLengths.push(body.length);
       if (!body || unanswered-- > 0) return;
       if (body.includes('"group_key":"away"'))
         return void response.end(
@@ -56,12 +58,20 @@ describe("the spool", () => {
     const options = { cwd, env: { MUSTER_SPOOL, MUSTER_URL, ...env }, timeout: 60_000 };
     const { stdout, stderr } = await promisify(execFile)(process.execPath, ["app.js"], options);
     const files = fs.readdirSync(MUSTER_SPOOL).filter((name) => name.endsWith(".jsonl"));
-    return { printed: stdout && JSON.parse(stdout), stored, files, stderr };
+    return { printed: stdout && JSON.parse(stdout), stored, bodyLengths, files, stderr };
   }
 
   test("a script delivers its jobs before it ends", async (t) => {
     const { stored, files } = await run(t, "await echo.submit(1, always)");
     assert.deepEqual([stored, files], [[1], []]);
+  });
+
+  test("requests stay small, since each has only a second", async (t) => {
+    for (const options of ["{}", "always"]) {
+      const script = `await echo.submitMany(Array(40).fill("x".repeat(50_000)), ${options})`;
+      const { stored, bodyLengths } = await run(t, script);
+      assert.ok(stored.length >= 40 && Math.max(...bodyLengths) <= 2 ** 20 / 3, `${bodyLengths}`);
+    }
   });
 
   test("a delivery that hangs keeps the process alive only until the timeout", async (t) => {

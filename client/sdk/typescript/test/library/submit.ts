@@ -233,11 +233,35 @@ for (const transport of [nodeTransport, undefined]) {
       assert.deepEqual([bad.sizes(), good.sizes()], [[1], [1, 1]]);
     });
 
-    check("many jobs are cut into small requests", async (t) => {
+    check("a request has at most 1,000 jobs", async (t) => {
       const server = await startFakeWeb(t, accept);
-      await echo.submitMany([...new Array(1001).fill(1), ...new Array(2).fill("x".repeat(2e5))]);
+      await echo.submitMany(new Array(1001).fill(1));
       assert.deepEqual(await echo.submitMany([]), []);
-      assert.deepEqual(server.sizes(), [1000, 2, 1]);
+      assert.deepEqual(server.sizes(), [1000, 1]);
+    });
+
+    check("requests after the first are filled up to 1 MiB, in any script", async (t) => {
+      configure({ timeout: "5m" });
+      for (const character of ["x", "é", "語", "😀"]) {
+        const server = await startFakeWeb(t, accept);
+        const text = character.repeat(99_996 / Buffer.byteLength(character));
+        await echo.submitMany(new Array(24).fill(text));
+        assert.deepEqual(server.sizes(), [3, 10, 10, 1], character);
+      }
+    });
+
+    check("requests stay small while they take a tenth of the timeout", async (t) => {
+      configure({ timeout: "5m" });
+      const realNow = performance.now.bind(performance);
+      let skippedMs = 0;
+      t.mock.method(performance, "now", () => realNow() + skippedMs);
+      const acceptSlowly: Step = (response, lines) => {
+        skippedMs += 30_000;
+        accept(response, lines);
+      };
+      const server = await startFakeWeb(t, acceptSlowly, acceptSlowly, accept);
+      await echo.submitMany(new Array(19).fill("x".repeat(100_000)));
+      assert.deepEqual(server.sizes(), [3, 3, 3, 10]);
     });
 
     check("wrong input sends nothing", async (t) => {

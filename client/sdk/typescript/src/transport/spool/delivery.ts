@@ -1,6 +1,6 @@
 // One pass over the spool's files, in bulk and in order. Each line is stored, refused or held.
 import { setImmediate } from "node:timers/promises";
-import { type Answer, CHARACTERS_MAX, LINES_MAX } from "../entry.js";
+import { type Answer, LINES_MAX, SMALL_REQUEST_BYTES } from "../entry.js";
 import { type Failure, isFromProxy, isRefused } from "../failure.js";
 import type { BlockedLines } from "./blocked-lines.js";
 import { type Folder, ignoreMissing, inGroups, UNFIT } from "./folder.js";
@@ -100,7 +100,7 @@ export class Pass {
     let answers: Answer[] = [];
     if (lines.length) {
       answers = await sendSpooled(lines.map(({ line }) => line.json));
-      this.#bytesMax = Math.min(2 * this.#bytesMax, CHARACTERS_MAX);
+      this.#bytesMax = Math.min(2 * this.#bytesMax, SMALL_REQUEST_BYTES);
     }
     this.networkMs += performance.now() - began;
 

@@ -5,7 +5,7 @@ import { MusterError } from "../../errors.js";
 import type { SpoolStatus } from "../../info.js";
 import type { SpoolMode } from "../../options.js";
 import { readEnv, state } from "../../state.js";
-import { type Entry, failUnsettled, splitIntoRequests, unsettled } from "../entry.js";
+import { type Entry, failUnsettled, splitIntoSmallRequests, unsettled } from "../entry.js";
 import { concernsAllJobs } from "../failure.js";
 import { checkSettings } from "../http.js";
 import { Outbox, sendAllInOrder, sendDirectly, tryEachUrl } from "../outbox.js";
@@ -93,7 +93,7 @@ export class Spool {
   /** Gives each request a single try. Stops at an error that concerns all jobs, and returns it. */
   async #trySending(submits: Submit[]): Promise<Error | undefined> {
     let waitedMs = performance.now() - (submits[0]?.began ?? 0);
-    for (const part of splitIntoRequests(openEntries(submits))) {
+    for (const part of splitIntoSmallRequests(openEntries(submits))) {
       const limitMs = Math.max(TRY_MS - waitedMs, TRY_MS / 4);
       const failure = await tryEachUrl(part, false, limitMs);
       if (failure && concernsAllJobs(failure)) return failure.error;
@@ -144,7 +144,7 @@ export class Spool {
     if (!this.#folder.usage) await this.#folder.survey();
     for (const submit of submits) {
       this.#check(submit);
-      for (const part of splitIntoRequests(unsettled(submit.entries))) {
+      for (const part of splitIntoSmallRequests(unsettled(submit.entries))) {
         const text = part.map(({ line }) => `${line}\n`).join("");
         const time = submit.time;
         submit.time++;
@@ -177,7 +177,7 @@ export class Spool {
     const entries = openEntries(submits);
     const sending = sendAllInOrder(entries, { temporary: false, patient: false });
     // Later submits wait as long as one try may take, but not for the retries of an outage.
-    const turnMs = TRY_MS * splitIntoRequests(entries).length - waitedMs();
+    const turnMs = TRY_MS * splitIntoSmallRequests(entries).length - waitedMs();
     await Promise.race([sending, pause(Math.max(turnMs, 0))]);
   }
 }
