@@ -217,10 +217,16 @@ export function encode(value: unknown, root: string, options: EncodeOptions = {}
 }
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/** V8 skips ahead in its search for this form, but tries every position for \d{16}. */
+const SIXTEEN_DIGITS = new RegExp("\\d".repeat(16));
+/** 2^53 has 16 digits, and the first is a 9. */
+const MAYBE_UNSAFE_INTEGER = /(?:^|[\s:,[-])(?:9\d{15}|\d{17})/;
+
+export const hasSixteenDigits = (text: string): boolean => SIXTEEN_DIGITS.test(text);
 
 /** As JSON.parse, but integers beyond 2^53 become BigInts instead of being rounded. */
 export function decode(text: string): unknown {
-  if (!/(?:^|[\s:,[-])\d{16}/.test(text)) return JSON.parse(text);
+  if (!hasSixteenDigits(text) || !MAYBE_UNSAFE_INTEGER.test(text)) return JSON.parse(text);
   // Node 20 does not show a reviver the source text, so the digits pass as marked strings.
   const mark = `${Math.random()}n`;
   const marked = text.replace(STRING_OR_NUMBER, (token) =>

@@ -22,6 +22,26 @@ test("values arrive exactly", () => {
   assert.equal(encode({ a: undefined, b: runInNewContext("({ c: [] })") }, ""), '{"b":{"c":[]}}');
 });
 
+test("an integer becomes a BigInt exactly if it is unsafe, wherever it stands", () => {
+  const edges = [10n ** 15n, 9n * 10n ** 15n, 2n ** 53n, 10n ** 16n, 10n ** 19n];
+  const integers = edges.flatMap((edge) => [edge - 1n, edge, edge + 1n, 1n - edge, -edge]);
+  for (const integer of integers) {
+    const value = Number.isSafeInteger(Number(integer)) ? Number(integer) : integer;
+    for (const form of ["#", "[#]", "[0,#]", "[\n#]", '{"a":#}', '{"a": #}']) {
+      const text = form.replace("#", `${integer}`);
+      const expected = JSON.parse(form.replace("#", "1"), (_, one) => (one === 1 ? value : one));
+      assert.deepEqual(decode(text), expected, text);
+    }
+  }
+});
+
+test("long numbers that need no BigInt are parsed without a reviver, which is slow", (t) => {
+  const parse = t.mock.method(JSON, "parse");
+  const text = '{"at":1700000000123456,"id":"12345678901234567890","sum":0.30000000000000004}';
+  decode(text);
+  assert.deepEqual(parse.mock.calls[0]?.arguments, [text]);
+});
+
 test("other values are refused by name", () => {
   const circle: unknown[] = [];
   circle.push(circle);
