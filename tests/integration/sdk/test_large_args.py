@@ -138,6 +138,23 @@ class Bullmq(BullmqCase):
         self.assertEqual(size, WRAPPED_SIZE)
         self.assertIn("max-payload", refusal)
 
+    def test_a_worker_parses_data_once_and_never_writes_it(self) -> None:
+        """This holds only while muster-worker writes the args before any other object. A retry's
+        line has one, the checkpoint."""
+        conversions = self.evaluate("""
+            const { parse, stringify } = JSON, calls = [];
+            const count = (name, text) => `${text}`.includes("needle") && calls.push(name);
+            await queue.add("x", { items: ["needle"] }, { attempts: 2 });
+            JSON.parse = (text, ...rest) => (count("parse", text), parse(text, ...rest));
+            JSON.stringify = (...all) => (count("write", stringify(...all)), stringify(...all));
+            const worker = new Worker("shop", async (job) => {
+              if (!job.attemptsMade) throw new Error("once");
+            }, { connection });
+            await new Promise((done) => worker.once("completed", done));
+            await worker.close();
+            return calls;""")
+        self.assertEqual(conversions, ["parse", "parse"])
+
 
 if __name__ == "__main__":
     main()

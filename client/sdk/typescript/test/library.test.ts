@@ -1,5 +1,6 @@
 // One process runs all of these, because starting one costs more than the tests.
 import "./library/values.js";
+import "./library/bullmq-text.js";
 import "./library/submit.js";
 import "./library/spool.js";
 import "./library/fake.js";

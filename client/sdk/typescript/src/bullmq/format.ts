@@ -5,7 +5,9 @@
 import { createHash } from "node:crypto";
 import type { JobJson, JobProgress, JobState, JobsOptions } from "bullmq";
 import type { Attempt, JobState as MusterState } from "../info.js";
+import { decode, hasSixteenDigits } from "../json.js";
 import { errorIfResultNotStored } from "../result.js";
+import { measure } from "./json-text.js";
 
 /** Which finished jobs stay: the newest `count`, for `age` seconds. */
 export interface Keep {
@@ -64,6 +66,8 @@ export interface Line {
   id: string;
   kind: string;
   args: unknown;
+  /** Stands in for `args` that have not been parsed. */
+  argsJson?: string;
   meta?: string | null | undefined;
   checkpoint?: unknown;
   nominal_time?: string | null;
@@ -151,23 +155,16 @@ const UNFIT = /\\u(0000|d)|(^|[:,[])-?\d{19}|"(\$json|\$bullmq|returnvalue)\\?":
 /** muster allows 32 levels, of which a line, a result and its wrapper take some. */
 const DEPTH_MAX = 27;
 
-function isTooDeep(json: string): boolean {
-  const openingBrackets = json.match(/[[{]/g)?.length ?? 0;
-  if (openingBrackets <= DEPTH_MAX) return false; // much faster than the loop
+const mayHaveWrapper = (json: string) => json.includes("$json") || json.includes("$bullmq");
 
-  let depth = 0;
-  let inString = false;
-  for (let i = 0; i < json.length; i++) {
-    const character = json[i];
-    if (character === "\\") i++;
-    else if (character === '"') inString = !inString;
-    else if (inString) continue;
-    else if (character === "]" || character === "}") depth--;
-    else if (character === "[" || character === "{") depth++;
-
-    if (depth > DEPTH_MAX) return true;
-  }
-  return false;
+function isUnfit(json: string): boolean {
+  // Most data has none of these, and looking for them takes a quarter of the time of `UNFIT`.
+  const isSuspect =
+    json.includes("\\u") ||
+    mayHaveWrapper(json) ||
+    /returnvalue/.test(json) ||
+    hasSixteenDigits(json);
+  return isSuspect && UNFIT.test(json);
 }
 
 /** What is left of wrapped data under `--hide`. It is wrapped again, so that muster refuses it. */
@@ -176,7 +173,7 @@ const HIDDEN_JSON = '"[hidden]"';
 /** Returns BullMQ's JSON as muster accepts it: as it is, or else wrapped as text. */
 export function pack(json: string): string {
   if (json === HIDDEN_JSON) return `{"$json":${json}}`;
-  if (UNFIT.test(json) || isTooDeep(json)) return JSON.stringify({ $json: json });
+  if (isUnfit(json) || measure(json).depth > DEPTH_MAX) return JSON.stringify({ $json: json });
   return json;
 }
 
@@ -204,9 +201,12 @@ export function packReplacement({ name, opts, data = "{}" }: JobJson): string {
   return `{"$bullmq":${nameAndOptions},"data":${pack(data)}}`;
 }
 
-function unpackArgs(args: unknown): Partial<JobJson> {
-  const { $bullmq: replaced, data } = Object(args);
-  if (!replaced) return { data: unpack(args) };
+function unpackArgs({ args, argsJson }: Line): Partial<JobJson> {
+  if (argsJson && !mayHaveWrapper(argsJson)) return { data: argsJson };
+
+  const value = argsJson ? decode(argsJson) : args;
+  const { $bullmq: replaced, data } = Object(value);
+  if (!replaced) return { data: unpack(value) };
   return { ...JSON.parse(unpack(replaced)), data: unpack(data) };
 }
 
@@ -335,8 +335,8 @@ function parseFields(json = "{}"): Record<string, unknown> | undefined {
 }
 
 /** Returns undefined unless both the job's args and its new data are objects. */
-export function toDataPatch({ args }: Line, data: unknown): DataPatch | undefined {
-  const before = parseFields(unpackArgs(args).data);
+export function toDataPatch(line: Line, data: unknown): DataPatch | undefined {
+  const before = parseFields(unpackArgs(line).data);
   const after = parseFields(JSON.stringify(data));
   if (!before || !after) return undefined;
 
@@ -361,7 +361,7 @@ function updatedData(added: string | undefined, { data, dataPatch }: Saved): str
 export function lineToJson(line: Line, meta: Meta, saved: Saved): JobJson {
   const { bullmq: name, opts, at, scheduler } = meta;
   const now = Date.now();
-  const added = unpackArgs(line.args);
+  const added = unpackArgs(line);
 
   return {
     id: ownIdOf(meta) || line.id,

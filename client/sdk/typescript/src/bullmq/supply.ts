@@ -8,6 +8,7 @@ import type { Channel, Message } from "../worker/channel.js";
 import { ChildWorker } from "../worker/child/child-worker.js";
 import type { JobLine } from "../worker/run.js";
 import { toName } from "./format.js";
+import { decodeExceptArgs } from "./json-text.js";
 import { ManualFetches } from "./manual-fetches.js";
 
 /** One run of a job, from its arrival until its answer is stored. */
@@ -69,6 +70,7 @@ export class Supply {
         this.adjust();
       },
       onMessage: (message, channel) => this.#onMessage(message, channel),
+      decodeLine: decodeExceptArgs,
       onExit: (error) => {
         for (const delivery of this.#deliveries.values()) this.#lose(delivery);
         if (error) worker.emit("error", error);

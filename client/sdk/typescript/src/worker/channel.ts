@@ -2,7 +2,7 @@
 import { closeSync, fstatSync } from "node:fs";
 import net from "node:net";
 import { invalidError } from "../errors.js";
-import { decodeWithReaderOrFalse } from "../json.js";
+import { decode } from "../json.js";
 import type { Answer, JobLine, Report, Reporter } from "./run.js";
 import { redirectSigtermToDrain } from "./shutdown.js";
 import { createStartMarks, markStarted, type StartMarks } from "./start-marks.js";
@@ -18,6 +18,7 @@ export interface Message extends Partial<JobLine> {
 }
 
 export type OnMessage = (message: Message, channel: Channel) => void;
+export type DecodeLine = (line: string) => unknown;
 
 const BACKLOG_MAX_BYTES = 1 << 20;
 
@@ -86,7 +87,12 @@ export class Channel implements Reporter {
   #unsent = "";
   #marks: StartMarks | undefined;
 
-  constructor(socket: net.Socket, onMessage: OnMessage, onError: (message: string) => void) {
+  constructor(
+    socket: net.Socket,
+    onMessage: OnMessage,
+    onError: (message: string) => void,
+    decodeLine: DecodeLine = decode,
+  ) {
     this.#socket = socket;
     let rest = "";
     socket.setEncoding("utf8").on("data", (part: string) => {
@@ -95,7 +101,7 @@ export class Channel implements Reporter {
       rest = lines.pop() as string;
       for (const line of lines) {
         if (!line.trim()) continue;
-        const message = parseLine(line);
+        const message = parseLine(line, decodeLine);
         if (!message)
           return onError(`the worker sent a line that is not a JSON object: ${line.slice(0, 80)}`);
         if (message.refused)
@@ -165,5 +171,11 @@ function formatLine(token: string, [type, json, scope]: Answer | Report): string
   return `{"token":${JSON.stringify(token)},"${type}":${json}${more}}`;
 }
 
-const parseLine = (line: string) =>
-  decodeWithReaderOrFalse<Message>((json) => typeof json === "object" && json, line);
+function parseLine(line: string, decodeLine: DecodeLine): Message | null {
+  try {
+    const json = decodeLine(line);
+    return typeof json === "object" ? json : null;
+  } catch {
+    return null;
+  }
+}

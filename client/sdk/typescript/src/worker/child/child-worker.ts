@@ -3,13 +3,14 @@
 import { spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { MusterError } from "../../errors.js";
-import { Channel, type OnMessage } from "../channel.js";
+import { Channel, type DecodeLine, type OnMessage } from "../channel.js";
 import { findProgram } from "./find-program.js";
 
 export interface ChildListeners {
   /** A child has started, and waits for its hello. */
   onStart(channel: Channel): void;
   onMessage: OnMessage;
+  decodeLine?: DecodeLine;
   /** A child has ended, and jobs without an answer are lost. No error: it was asked to end. */
   onExit(error: MusterError | undefined): void;
 }
@@ -54,7 +55,8 @@ export class ChildWorker {
     });
     if (child.pid === undefined) return;
     const socket = (child.stdio[3] as Socket).on("error", () => {}); // the exit follows
-    this.channel = new Channel(socket, this.listeners.onMessage, () => child.kill("SIGKILL"));
+    const { onMessage, decodeLine } = this.listeners;
+    this.channel = new Channel(socket, onMessage, () => child.kill("SIGKILL"), decodeLine);
     this.listeners.onStart(this.channel);
   }
 
