@@ -65,8 +65,9 @@ export function failUnsettled(entries: readonly Entry[], error: MusterError): vo
     entry.settle(new SubmitError(error, entry.mayExist, entry.key));
 }
 
-/** Returns the bytes of UTF-8, or an upper bound in runtimes that have no quick way to count. */
-const bytesOf = (text: string): number => globalThis.Buffer?.byteLength(text) ?? 3 * text.length;
+function bytesOf(text: string): number {
+  return globalThis.Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
+}
 
 /** Returns the entries from `begin` on that fit into one request. */
 export function nextRequest(entries: readonly Entry[], begin: number, bytesMax: number): Entry[] {
@@ -130,7 +131,7 @@ export async function postLines(
 ): Promise<Answer[]> {
   const body = lines.join("\n");
   // Only the bulk route reads a line that is too long to its end, so that its refusal arrives.
-  const mayBeTooLong = call.options.background && body.length > SMALL_REQUEST_BYTES;
+  const mayBeTooLong = call.options.background && 3 * body.length > FULL_REQUEST_BYTES;
   let route = "/v1/jobs?";
   if (lines.length > 1 || mayBeTooLong) {
     route = "/v1/jobs/bulk?watch_tokens=true&";

@@ -167,8 +167,12 @@ function refuseGroupsBehind(part: readonly Entry[], entries: Entry[], { inOrder 
   if (error) failUnsettled(entries.filter(keepsOrder), error);
 }
 
-/** Whether a request of three times the size would also have been answered well in time. */
-const wasQuick = (began: number) => performance.now() - began < timeoutMs() / 10;
+/** Sizes the next request to take a quarter of the timeout, at the speed of the last one. */
+function nextBytesMax(sent: readonly Entry[], tookMs: number): number {
+  const characters = sent.reduce((sum, { line }) => sum + line.length, 0);
+  const inTime = (characters / tookMs) * (timeoutMs() / 4);
+  return Math.max(SMALL_REQUEST_BYTES, Math.min(inTime, FULL_REQUEST_BYTES));
+}
 
 /**
  * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
@@ -188,12 +192,14 @@ export async function sendAllInOrder(
 
     const began = performance.now();
     const error = await sendUntilSettled(part, mode, waitForShards).catch(toMusterError);
-    if (!error && wasQuick(began)) bytesMax = FULL_REQUEST_BYTES;
     if (error) {
       const othersMayGoOn = !waitForShards && !mode.inOrder && isSingleBrokerFailure(part, error);
       if (!othersMayGoOn) return failUnsettled(entries, error);
     }
-    if (sentCount < open.length) refuseGroupsBehind(part, entries, mode);
+    if (sentCount < open.length) {
+      refuseGroupsBehind(part, entries, mode);
+      bytesMax = nextBytesMax(part, performance.now() - began);
+    }
 
     // Later jobs of groups must not overtake one that waits or is in doubt.
     const holdsUpGroups = part.some(({ grouped, settled }) => grouped && !settled);

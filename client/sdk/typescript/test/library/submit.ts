@@ -240,7 +240,7 @@ for (const transport of [nodeTransport, undefined]) {
       assert.deepEqual(server.sizes(), [1000, 1]);
     });
 
-    check("requests after the first are filled up to 1 MiB, in any script", async (t) => {
+    check("requests after the first are filled up to 1 MiB of UTF-8", async (t) => {
       configure({ timeout: "5m" });
       for (const character of ["x", "é", "語", "😀"]) {
         const server = await startFakeWeb(t, accept);
@@ -250,18 +250,18 @@ for (const transport of [nodeTransport, undefined]) {
       }
     });
 
-    check("requests stay small while they take a tenth of the timeout", async (t) => {
+    check("a request is only as large as the link carries in time", async (t) => {
       configure({ timeout: "5m" });
       const realNow = performance.now.bind(performance);
       let skippedMs = 0;
       t.mock.method(performance, "now", () => realNow() + skippedMs);
       const acceptSlowly: Step = (response, lines) => {
-        skippedMs += 30_000;
+        skippedMs += 25_000 * lines.length;
         accept(response, lines);
       };
-      const server = await startFakeWeb(t, acceptSlowly, acceptSlowly, accept);
-      await echo.submitMany(new Array(19).fill("x".repeat(100_000)));
-      assert.deepEqual(server.sizes(), [3, 3, 3, 10]);
+      const server = await startFakeWeb(t, acceptSlowly, accept, acceptSlowly);
+      await echo.submitMany(new Array(20).fill("x".repeat(100_000)));
+      assert.deepEqual(server.sizes(), [3, 3, 10, 3, 1]);
     });
 
     check("wrong input sends nothing", async (t) => {
