@@ -205,6 +205,7 @@ class Arguments(Unchanged):
         "[2**64 - 1, -2**63, 0.00012345678901234567]": [2**64 - 1, -2**63, 0.00012345678901234567],
         r'["\0", "9" * 30, { "\\u0000" => 1 }]': ["\0", "9" * 30, {"\\u0000": 1}],
         '["é".b, "é".encode("ISO-8859-1"), 10**18]': ["é", "é", 10**18],
+        '{ "é" => 1, "é".b => 2 }': {"é": 2},
         "29.times.reduce(1) { |inner, _| [inner] }": json.loads("[" * 29 + "1" + "]" * 29)}
     CONVERTED = {"[:a, { b: 1 }, 1..2]": ["a", {"b": 1}, "1..2"], '{ a: 1, "a" => 2 }': {"a": 2}}
     REFUSED = {"2**64": 'args["args"][0] does not fit in 64 bits',
@@ -233,8 +234,12 @@ class Arguments(Unchanged):
         self.check_pushes("Sidekiq.strict_args!(:warn)", self.ACCEPTED | self.CONVERTED)
 
     def test_what_sidekiq_has_not_checked(self):
-        self.assertEqual(self.evaluate('Echo.muster_submission([{ a: 1, "a" => 2 }]).json')[0]
-                         .count('"a"'), 1)
+        [for_a_step, _] = self.evaluate('Echo.muster_submission([{ a: 1, "a" => 2 }]).json', """
+            late = Class.new { def call(_, job, *) = yield.tap { job["args"] << { b: :c } } }
+            Sidekiq.default_configuration.client_middleware.add(late)
+            Echo.perform_bulk([[1]])""")
+        self.assertIn('[{"a":2}]', for_a_step)
+        self.assertEqual(self.json("list")[0]["args"]["args"], [1, {"b": "c"}])
 
     def test_strict_arguments_are_not_walked_again(self):
         small, large = self.evaluate("Echo.perform_async", *(f"""

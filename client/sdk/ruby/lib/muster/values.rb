@@ -8,7 +8,7 @@ module Muster
   module Values
     MAX_DEPTH = 31 # muster allows 32, and the line around the value is one of them
     INTEGERS = (-(2**63)...(2**64))
-    LONG_NUMBER = ("0" * 19).freeze # as many digits as 2**63 has
+    NINETEEN_ZEROS = ("0" * 19).freeze # 2**63 has 19 digits
 
     # Args that have passed `check`, so that a Submission need not walk them again.
     Checked = Struct.new(:value)
@@ -16,14 +16,15 @@ module Muster
     class << self
       def dump(value, name, symbol_keys: true) = JSON.generate(check(value, name, symbol_keys:))
 
-      # Like `dump`, for a value that has only JSON's own types. What is left to check shows in its
-      # text, and searching that takes an eighth of the time of a walk.
+      # Like `dump` of a `copy`, for a value that has only JSON's own types. Its text reveals
+      # whether anything else may be wrong, and searching it takes an eighth of the time of a walk.
       def dump_native(value, name)
         json = JSON.generate(value, max_nesting: MAX_DEPTH)
-        check(JSON.parse(json), name) if suspect?(json) && !plain_json?(value, 0, false)
-        json
+        return json unless suspect?(json)
+
+        plain_json?(value, 0, false) ? json : dump(JSON.parse(json), name)
       rescue JSON::NestingError
-        dump(value, name) # raises, and names the place
+        dump(copy(value), name) # raises, and names the place
       end
 
       def check(value, name, symbol_keys: true)
@@ -71,8 +72,13 @@ module Muster
 
       private
 
-      # Whether JSON text may have a NUL in a key, or an integer beyond 64 bits.
-      def suspect?(json) = json.include?('\u0000') || json.b.tr("1-9", "0").include?(LONG_NUMBER)
+      # Whether JSON text may have one key in two encodings, a NUL in a key, or an integer beyond
+      # 64 bits. Turning every digit into 0 is faster than a regular expression.
+      def suspect?(json)
+        return true if !json.ascii_only? || json.include?('\u0000')
+
+        json.tr("1-9", "0").include?(NINETEEN_ZEROS)
+      end
 
       def plain_array?(array, depth, symbol_keys)
         array.instance_of?(Array) && array.all? { plain_json?(_1, depth, symbol_keys) }

@@ -108,8 +108,8 @@ module Muster
           payload["args"] = [{ "job_id" => job_id, **serialized, "arguments" => payload["args"] }]
         end
 
-        # Returns the payload as JSON would leave it, and the job's args. Plain arguments skip the
-        # round trip and a second check. They are encoded now, since the caller may change them.
+        # Returns the payload as JSON would leave it, and the job's args. Plain or native arguments
+        # skip the round trip. They are encoded now, since the caller may change them.
         def convert(payload, native_args)
           unless native_args || Values.plain_json?(payload["args"], 1, false)
             job = round_trip(payload)
@@ -118,8 +118,16 @@ module Muster
 
           job = round_trip(payload.except("args"))
           job.update(payload.slice("args"))
-          json = Values.dump_native(build_args(job), "#{Payload.kind_of(job)}: args")
-          [job, Submission::Encoded.new(json)]
+          [job, Submission::Encoded.new(encode_args(job, native_args))]
+        end
+
+        def encode_args(job, native_args)
+          args = build_args(job)
+          name = "#{Payload.kind_of(job)}: args"
+          return Values.dump_native(args, name) if native_args
+
+          Values.check(args.except("args"), name) # convert has walked the arguments
+          JSON.generate(args)
         end
 
         def muster_options(payload)

@@ -27,8 +27,8 @@ module Muster
 
         private
 
-        # Whether Sidekiq has just refused arguments of other types than JSON's. Sidekiq 6 does so
-        # before its middleware, which may then add some.
+        # Whether Sidekiq has checked that the arguments have only JSON's own types. Sidekiq 6 does
+        # so before its middleware runs, which is too early.
         def strict_args?
           MAJOR >= 7 && ::Sidekiq::Config::DEFAULTS[:on_complex_arguments] == :raise
         end
