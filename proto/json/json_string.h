@@ -7,8 +7,8 @@
 #include "proto/base/wire_read.h"
 
 #define JSON_UNICODE_ESCAPE_BYTES 6u /* \uXXXX */
-/* Most strings are shorter than this, and need no escape. They are copied together with what
- * follows them, since copying a fixed number of bytes needs no call. */
+/* Most strings are shorter than this, and need no escape. This many bytes are copied for each of
+ * them, since a memcpy() of a fixed size needs no call. */
 #define JSON_SHORT_BYTES (WIRE_FIXSTR_MAX + 1)
 
 /* Returns the UTF-16 unit of the \uXXXX at the start of `text`, or -1 if there is none. */

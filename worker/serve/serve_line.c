@@ -88,6 +88,7 @@ static int put_checkpoint(const muster_run_t *run, struct buf *out)
     return msgpack_to_json(slice_of(last, len), out);
 }
 
+/* The TypeScript library is faster if no nested object comes before the args. */
 int serve_line_job(muster_run_t *run, struct buf *out)
 {
     char id[MUSTER_RUN_ID_BYTES], token[MUSTER_RUN_TOKEN_BYTES];

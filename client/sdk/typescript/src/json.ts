@@ -240,9 +240,13 @@ export function decode(text: string): unknown {
 /** Converts a decoded answer. It throws or returns false if the answer has the wrong shape. */
 export type Reader<Value> = (json: Value) => Value | false;
 
-export function decodeWithReaderOrFalse<Value>(read: Reader<Value>, text: string): Value | false {
+export function decodeWithReaderOrFalse<Value>(
+  read: Reader<Value>,
+  text: string,
+  decodeText = decode,
+): Value | false {
   try {
-    return read(decode(text) as Value);
+    return read(decodeText(text) as Value);
   } catch {
     return false;
   }

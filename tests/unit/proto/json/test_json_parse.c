@@ -268,8 +268,7 @@ static void test_plain_text_ends_at_each_special_byte(void **state)
     }
 }
 
-/* A string on its own is printed without the shortcut for short ones, so it shows what to expect.
- */
+/* A lone string is printed without the shortcut, so it shows what to expect. */
 static void check_string_in_container(struct slice text, bool is_key)
 {
     static const char padding[] = "padding that is longer than any short string";

@@ -162,7 +162,7 @@ function isUnfit(json: string): boolean {
   const isSuspect =
     json.includes("\\u") ||
     mayHaveWrapper(json) ||
-    /returnvalue/.test(json) ||
+    json.includes("returnvalue") ||
     hasSixteenDigits(json);
   return isSuspect && UNFIT.test(json);
 }

@@ -56,14 +56,14 @@ export function measure(json: string, begin = 0): Extent {
 
 /**
  * Decodes a line of the channel. If its `args` are an array or object, they stay text, in
- * `argsJson`. muster-worker writes them before any other object, which shows that the key is the
- * line's own. A line in another order is decoded whole.
+ * `argsJson`. A key with no nested object before it must be at the top level, and muster-worker
+ * writes `args` in such a place. A line in any other order is decoded whole.
  */
 export function decodeExceptArgs(line: string): unknown {
   const key = line.indexOf(ARGS_KEY);
   const begin = key + ARGS_KEY.length;
-  const isOwnKey = key > 0 && line.lastIndexOf("{", key) === 0;
-  if (!isOwnKey || !isOpening(line.charCodeAt(begin))) return decode(line);
+  const isTopLevel = key > 0 && line.lastIndexOf("{", key) === 0;
+  if (!isTopLevel || !isOpening(line.charCodeAt(begin))) return decode(line);
 
   const { end } = measure(line, begin);
   const fields = Object(decode(line.slice(0, key) + line.slice(end)));

@@ -2,7 +2,7 @@
 import { closeSync, fstatSync } from "node:fs";
 import net from "node:net";
 import { invalidError } from "../errors.js";
-import { decode } from "../json.js";
+import { decodeWithReaderOrFalse } from "../json.js";
 import type { Answer, JobLine, Report, Reporter } from "./run.js";
 import { redirectSigtermToDrain } from "./shutdown.js";
 import { createStartMarks, markStarted, type StartMarks } from "./start-marks.js";
@@ -91,7 +91,7 @@ export class Channel implements Reporter {
     socket: net.Socket,
     onMessage: OnMessage,
     onError: (message: string) => void,
-    decodeLine: DecodeLine = decode,
+    decodeLine?: DecodeLine,
   ) {
     this.#socket = socket;
     let rest = "";
@@ -171,11 +171,5 @@ function formatLine(token: string, [type, json, scope]: Answer | Report): string
   return `{"token":${JSON.stringify(token)},"${type}":${json}${more}}`;
 }
 
-function parseLine(line: string, decodeLine: DecodeLine): Message | null {
-  try {
-    const json = decodeLine(line);
-    return typeof json === "object" ? json : null;
-  } catch {
-    return null;
-  }
-}
+const parseLine = (line: string, decodeLine?: DecodeLine) =>
+  decodeWithReaderOrFalse<Message>((json) => typeof json === "object" && json, line, decodeLine);
