@@ -15,6 +15,8 @@ export interface Entry {
   key: string;
   hasOwnKey: boolean;
   line: string;
+  /** The size of the line in UTF-8. */
+  bytes: number;
   mayExist: boolean;
   unique: boolean;
   /** A grouped job always goes to the lowest shard, whatever its key is. */
@@ -65,10 +67,6 @@ export function failUnsettled(entries: readonly Entry[], error: MusterError): vo
     entry.settle(new SubmitError(error, entry.mayExist, entry.key));
 }
 
-function bytesOf(text: string): number {
-  return globalThis.Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
-}
-
 /** Returns the entries from `begin` on that fit into one request. */
 export function nextRequest(entries: readonly Entry[], begin: number, bytesMax: number): Entry[] {
   const endMax = Math.min(entries.length, begin + LINES_MAX);
@@ -76,7 +74,7 @@ export function nextRequest(entries: readonly Entry[], begin: number, bytesMax: 
   let bytes = 0;
   while (end < endMax) {
     const entry = entries[end] as Entry;
-    bytes += bytesOf(entry.line) + 1;
+    bytes += entry.bytes + 1;
     if (bytes > bytesMax && end > begin) break;
     end++;
   }

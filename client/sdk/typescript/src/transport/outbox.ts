@@ -169,8 +169,8 @@ function refuseGroupsBehind(part: readonly Entry[], entries: Entry[], { inOrder 
 
 /** Sizes the next request to take a quarter of the timeout, at the speed of the last one. */
 function nextBytesMax(sent: readonly Entry[], tookMs: number): number {
-  const characters = sent.reduce((sum, { line }) => sum + line.length, 0);
-  const inTime = (characters / tookMs) * (timeoutMs() / 4);
+  const sentBytes = sent.reduce((sum, { bytes }) => sum + bytes, 0);
+  const inTime = (sentBytes / tookMs) * (timeoutMs() / 4);
   return Math.max(SMALL_REQUEST_BYTES, Math.min(inTime, FULL_REQUEST_BYTES));
 }
 

@@ -25,6 +25,10 @@ function encodeOptions(options: CheckedOptions): string {
   return json;
 }
 
+function bytesOf(text: string): number {
+  return globalThis.Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
+}
+
 /** Resolves when each job has its outcome. */
 export function submitOverHttp(jobs: NewJobs): Promise<Outcome[]> {
   const head = `{"kind":"${jobs.definition.kind}"${encodeOptions(jobs.options)}`;
@@ -49,10 +53,13 @@ export function submitOverHttp(jobs: NewJobs): Promise<Outcome[]> {
       const key = ownKey ?? generateKey();
       const keyJson = hasOwnKey ? encode(key, "idempotencyKey") : `"${key}"`;
       const ownOptions = keyOptions?.[i] ?? "";
+      const beforeArgs = `${head}${ownOptions},"idempotency_key":${keyJson},"args":`;
       return {
         key,
         hasOwnKey,
-        line: `${head}${ownOptions},"idempotency_key":${keyJson},"args":${args}}`,
+        line: `${beforeArgs}${args}}`,
+        // Measuring the whole line would make V8 copy its parts into one string.
+        bytes: bytesOf(beforeArgs) + bytesOf(args) + 1,
         mayExist: false,
         unique,
         grouped,
