@@ -6,6 +6,8 @@ import { decodeExceptArgs, measure } from "../../src/bullmq/json-text.js";
 import { decode } from "../../src/json.js";
 
 const TEXTS = ["", "é😀", "args", "$json", "\\", '"', '\\"', "]}", "[{", ',"args":{', '\\\\"}'];
+// After it has seen a key with a backslash, JSON.parse() of Node.js 24.16 misreads other keys.
+const KEYS = TEXTS.filter((text) => !text.includes("\\"));
 
 /** The same values in each run. Their strings and keys look like parts of a line. */
 function* randomValues(count: number): Generator<unknown> {
@@ -18,7 +20,7 @@ function* randomValues(count: number): Generator<unknown> {
     const shape = depth < 4 ? pick(["leaf", "array", "object"]) : "leaf";
     if (shape === "leaf") return pick([...TEXTS, 7, -0.5, null]);
     const items = Array.from({ length: pick([0, 1, 2, 3]) }, () => makeValue(depth + 1));
-    return shape === "array" ? items : Object.fromEntries(items.map((item) => [pick(TEXTS), item]));
+    return shape === "array" ? items : Object.fromEntries(items.map((item) => [pick(KEYS), item]));
   }
   for (let i = 0; i < count; i++) yield makeValue(0);
 }
