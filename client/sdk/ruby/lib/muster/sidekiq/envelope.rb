@@ -116,18 +116,13 @@ module Muster
             return [job, build_args(job)]
           end
 
-          job = round_trip(payload.except("args"))
-          job.update(payload.slice("args"))
-          [job, Submission::Encoded.new(encode_args(job, native_args))]
-        end
-
-        def encode_args(job, native_args)
+          job = round_trip(payload.except("args")).update(payload.slice("args"))
           args = build_args(job)
           name = "#{Payload.kind_of(job)}: args"
-          return Values.dump_native(args, name) if native_args
+          return [job, Submission::Encoded.new(Values.dump_native(args, name))] if native_args
 
-          Values.check(args.except("args"), name) # convert has walked the arguments
-          JSON.generate(args)
+          Values.check(args.except("args"), name)
+          [job, Submission::Encoded.new(JSON.generate(args))]
         end
 
         def muster_options(payload)
