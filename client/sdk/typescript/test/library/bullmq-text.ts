@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { type Line, lineToJson, pack } from "../../src/bullmq/format.js";
 import { decodeExceptArgs, measure } from "../../src/bullmq/json-text.js";
 import { decode } from "../../src/json.js";
+import { seededPicker } from "./seeded.js";
 
 const TEXTS = ["", "é😀", "args", "$json", "\\", '"', '\\"', "]}", "[{", ',"args":{', '\\\\"}'];
 // After it has seen a key with a backslash, JSON.parse() of Node.js 24.16 misreads other keys.
@@ -11,11 +12,7 @@ const KEYS = TEXTS.filter((text) => !text.includes("\\"));
 
 /** The same values in each run. Their strings and keys look like parts of a line. */
 function* randomValues(count: number): Generator<unknown> {
-  let seed = 1;
-  function pick<T>(choices: readonly T[]): T {
-    seed = (seed * 48_271) % (2 ** 31 - 1);
-    return choices[seed % choices.length] as T;
-  }
+  const pick = seededPicker();
   function makeValue(depth: number): unknown {
     const shape = depth < 4 ? pick(["leaf", "array", "object"]) : "leaf";
     if (shape === "leaf") return pick([...TEXTS, 7, -0.5, null]);

@@ -7,6 +7,7 @@ import { job } from "../../src/index.js";
 import { decode, Encoder, encode, encodeIfPlain } from "../../src/json.js";
 import { OPTIONS } from "../../src/options.js";
 import { encodeWithSchema } from "../../src/schema.js";
+import { seededPicker } from "./seeded.js";
 
 const nestInArrays = (depth: number): unknown => (depth ? [nestInArrays(depth - 1)] : 1);
 
@@ -69,11 +70,7 @@ test("other values are refused by name", () => {
 
 /** The same values in each run: mostly ordinary ones, with odd ones anywhere within. */
 function* randomValues(count: number): Generator<unknown> {
-  let seed = 1;
-  function pick<T>(choices: readonly T[]): T {
-    seed = (seed * 48_271) % (2 ** 31 - 1);
-    return choices[seed % choices.length] as T;
-  }
+  const pick = seededPicker();
   const texts = ["", "a", "7", "é😀", '"\n\u2028', "__proto__"];
   const oddTexts = ["\0", "\u0001", "\ud83d", "\\u", "toJSON"];
   const ordinary = [...texts, 0, -7, 0.1, 1e-7, 2 ** 53 - 1, true, null];
