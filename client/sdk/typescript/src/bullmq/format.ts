@@ -158,7 +158,7 @@ const DEPTH_MAX = 27;
 const mayHaveWrapper = (json: string) => json.includes("$json") || json.includes("$bullmq");
 
 function isUnfit(json: string): boolean {
-  // Most data has none of these, and looking for them takes a quarter of the time of `UNFIT`.
+  // Most data has none of these, and looking for them takes under half the time of `UNFIT`.
   const isSuspect =
     json.includes("\\u") ||
     mayHaveWrapper(json) ||
