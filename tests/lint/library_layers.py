@@ -28,7 +28,8 @@ LAYERS = {
         "entry points": "__init__ __main__ _pickle_names",
     },
     TYPESCRIPT: {
-        "base": "bare-error duration errors handler hooks info json options result schema state",
+        "base": "bare-error duration errors handler hooks info json options result schema state "
+                "utf8",
         "transport": "backend transport/",
         "client": "api client job page schedules",
         "worker": "steps/ worker/",

@@ -2,6 +2,7 @@
 // error of a failed request has its headers.
 import { inspect, types } from "node:util";
 import { CAUSES_MAX, classNameOf } from "./errors.js";
+import { utf8Length } from "./utf8.js";
 
 export const TEXT_MAX = 65_536; // muster keeps no more of a log
 const CODE_MAX = 256;
@@ -71,7 +72,7 @@ export function toBareError(thrown: unknown): BareError {
 /** An ORM's message may hold a whole statement, while only its cause says what went wrong. */
 function appendCause(message: string, cause: string): string {
   const join = (start: string) => (start.includes(cause) ? start : `${start}: ${cause}`);
-  const fits = new TextEncoder().encode(join(message)).length <= MESSAGE_BYTES;
+  const fits = utf8Length(join(message)) <= MESSAGE_BYTES;
   const start = message.slice(0, BEFORE_CAUSE_MAX).replace(/\p{Surrogate}$/u, "");
   return join(fits || start === message || start.includes(cause) ? message : `${start}…`);
 }

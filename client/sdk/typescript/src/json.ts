@@ -1,5 +1,6 @@
 // JSON that changes no value: what it cannot carry is refused, and big integers keep their digits.
 import { invalidError } from "./errors.js";
+import { utf8Length } from "./utf8.js";
 
 export type Path = readonly PropertyKey[];
 
@@ -100,7 +101,7 @@ export class Encoder {
 
   encodeDocument(value: unknown): string {
     const text = this.encodeValue(value);
-    if (3 * text.length > this.#maxBytes) this.#checkSize(new TextEncoder().encode(text).length);
+    if (3 * text.length > this.#maxBytes) this.#checkSize(utf8Length(text));
     return text;
   }
 

@@ -2,6 +2,7 @@
 import { parseDuration } from "./duration.js";
 import { invalidError } from "./errors.js";
 import type { Duration } from "./info.js";
+import { utf8Length } from "./utf8.js";
 
 /** Text of up to 256 bytes or a number, or a function that takes it from the submitted args. */
 export type Key<Input> = string | number | ((args: Input) => string | number);
@@ -161,7 +162,7 @@ const STEP_NAME = /^[^\p{Cc}\p{Surrogate}\u202a-\u202e\u2066-\u2069]+$/u;
 
 export function checkStepName(name: unknown, what = "step"): void {
   const isText = typeof name === "string" && STEP_NAME.test(name);
-  if (isText && new TextEncoder().encode(name).length <= STEP_NAME_MAX_BYTES) return;
+  if (isText && utf8Length(name) <= STEP_NAME_MAX_BYTES) return;
   const rule = `must be a string of 1 to ${STEP_NAME_MAX_BYTES} bytes with no control characters`;
   throw invalidError(`${what} ${JSON.stringify(name)}: the name ${rule}`);
 }

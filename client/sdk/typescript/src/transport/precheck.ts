@@ -3,6 +3,7 @@ import type { NewJobs } from "../backend.js";
 import { MusterError } from "../errors.js";
 import { decode } from "../json.js";
 import { Call } from "./http.js";
+import { utf8Length } from "../utf8.js";
 
 const LIMIT_MIN_BYTES = 1024;
 const ANSWER_MS = 1000;
@@ -39,7 +40,7 @@ function numberSize(value: number): number {
 /** The bytes of parsed JSON as msgpack, which is what max-payload counts. */
 function packedSize(value: unknown): number {
   if (typeof value === "string") {
-    const bytes = new TextEncoder().encode(value).length;
+    const bytes = utf8Length(value);
     return headerSize(bytes, 32) + bytes;
   }
   if (typeof value === "number" || typeof value === "bigint") return numberSize(Number(value));

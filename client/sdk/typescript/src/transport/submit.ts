@@ -6,6 +6,7 @@ import { type CheckedOptions, OPTIONS } from "../options.js";
 import { state } from "../state.js";
 import { type Entry, generateKey } from "./entry.js";
 import { sendDirectly } from "./outbox.js";
+import { utf8Length } from "../utf8.js";
 
 const GROUPING = ["groupKey", "uniqueKey", "batch", "after"] as const;
 
@@ -23,10 +24,6 @@ function encodeOptions(options: CheckedOptions): string {
     json += `,"${jsonName}":${encode(value, name)}`;
   }
   return json;
-}
-
-function bytesOf(text: string): number {
-  return globalThis.Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
 }
 
 /** Resolves when each job has its outcome. */
@@ -59,7 +56,7 @@ export function submitOverHttp(jobs: NewJobs): Promise<Outcome[]> {
         hasOwnKey,
         line: `${beforeArgs}${args}}`,
         // Measuring the whole line would make V8 copy its parts into one string.
-        bytes: bytesOf(beforeArgs) + bytesOf(args) + 1,
+        bytes: utf8Length(beforeArgs) + utf8Length(args) + 1,
         mayExist: false,
         unique,
         grouped,
