@@ -3,12 +3,11 @@ told it that it was replaced."""
 import os
 import signal
 
-from stalls import LEASE_S, StallCase, main_side_by_side, stalled
-from test_postgres import WORK, read_beat, wait_for_beats
-
 from lib import wire
 from lib.cluster import READY
 from lib.programs import wait_for
+from lib.stalls import LEASE_S, StallCase, main_side_by_side, stalled
+from test_postgres import WORK, read_beat, wait_for_beats
 
 JOBS = 500
 

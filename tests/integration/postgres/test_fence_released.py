@@ -1,9 +1,8 @@
 """A pair with one released broker may change its leader without need, but it loses no acknowledged
 job and starts none twice."""
-from stalls import SILENCE_S, StallCase, main_side_by_side, stalled
-
 from lib.cluster import READY
 from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.stalls import SILENCE_S, StallCase, main_side_by_side, stalled
 
 
 class ReleasedStandby(StallCase):

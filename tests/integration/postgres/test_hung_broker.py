@@ -3,10 +3,9 @@ standby takes over. Without one, the broker stays, and recovers if it can."""
 import signal
 import time
 
-from stalls import HANG_S, RECOVERY_S, TAKEOVER_S, StallCase, main_side_by_side, stalled
-
 from lib.cluster import READY
 from lib.programs import let_time_pass, quiet_time, wait_for
+from lib.stalls import HANG_S, RECOVERY_S, TAKEOVER_S, StallCase, main_side_by_side, stalled
 
 # The parts of a commit that may reach the server before its connection hangs.
 NOTHING = slice(0)

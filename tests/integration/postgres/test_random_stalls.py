@@ -11,11 +11,10 @@ import random
 import time
 from collections.abc import Callable, Iterator
 
-from stalls import (HANG_S, LEASE_S, TAKEOVER_S, DiskCalls, Host, StallCase, main_side_by_side,
-                    stalled)
-
 from lib.kills import choose_seed
 from lib.relay import Link
+from lib.stalls import (HANG_S, LEASE_S, TAKEOVER_S, DiskCalls, Host, StallCase, main_side_by_side,
+                        stalled)
 
 STALLS = int(os.environ.get("MUSTER_STALLS") or 0)
 LONGEST_S = 40 if STALLS else 6

@@ -2,12 +2,11 @@
 broker that has replaced it."""
 import signal
 
-from stalls import StallCase, stalled
-
 from lib.cluster import READY
 from lib.events import Reader
 from lib.main import main
 from lib.programs import let_time_pass, quiet_time, wait_for
+from lib.stalls import StallCase, stalled
 from lib.web import WebCase
 
 

@@ -4,9 +4,8 @@ import math
 import os
 import signal
 
-from stalls import HANG_S, RECOVERY_S, SILENCE_S, StallCase, main_side_by_side, stalled
-
 from lib.programs import let_time_pass, wait_for
+from lib.stalls import HANG_S, RECOVERY_S, SILENCE_S, StallCase, main_side_by_side, stalled
 
 LONG_S = HANG_S + 5
 

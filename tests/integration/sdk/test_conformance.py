@@ -2,7 +2,6 @@
 import datetime
 import itertools
 import os
-import pathlib
 import random
 import shlex
 import signal
@@ -10,12 +9,12 @@ import tempfile
 import time
 import unittest
 
-from conformance import cases, peers
 from lib import wire
 from lib.cluster import WORKER_READY, Case
+from lib.conformance import cases, peers
 from lib.main import main
 from lib.programs import free_ports, marked, wait_for
-from lib.sdk import prepare_subject_or_skip
+from lib.sdk import TOP, prepare_subject_or_skip
 from lib.web import WebCase
 
 KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
@@ -26,7 +25,7 @@ SUBJECTS = {}  # language: its executable
 def setUpModule():
     folder = tempfile.TemporaryDirectory(prefix="muster-subjects-")
     unittest.addModuleCleanup(folder.cleanup)
-    for prepare in sorted(pathlib.Path(cases.__file__).parent.glob(f"{LANGUAGE}/prepare")):
+    for prepare in sorted((TOP / "tests/integration/sdk/conformance").glob(f"{LANGUAGE}/prepare")):
         language = prepare.parent.name
         try:
             SUBJECTS[language] = prepare_subject_or_skip(language, folder.name)

@@ -7,9 +7,10 @@ import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from conformance.answers import ROWS, Row
-from conformance.outage import TIMEOUT_S, App, GatewayRequest, OutageCase, Process
-from conformance.outage import in_each_language, load_tests  # noqa: F401
+from lib.conformance.answers import ROWS, Row
+from lib.conformance.outage import (TIMEOUT_S, App, GatewayRequest, OutageCase, Process,
+                                    in_each_language)
+from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import PATIENCE, wait_for
 from test_conformance import setUpModule  # noqa: F401

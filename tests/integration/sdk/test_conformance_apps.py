@@ -5,9 +5,9 @@ import shlex
 import signal
 import urllib.parse
 
-from conformance import cases, peers
-from conformance.cases import Has
 from lib.cluster import WORKER_READY, Case
+from lib.conformance import cases, peers
+from lib.conformance.cases import Has
 from lib.main import main
 from lib.web import WebCase
 from test_conformance import SUBJECTS, Checks, setUpModule

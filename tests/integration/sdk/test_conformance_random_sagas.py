@@ -9,10 +9,10 @@ import random
 import signal
 from typing import Any
 
-from conformance.sagas import can_give_up, truthy
-from conformance.scripts import (HANG, NOT_JSON, PARK, RETURNED, THROW, Action, call, catch,
-                                 first_times, give_up, in_turn, nap, note, pause, run, together,
-                                 value, wait)
+from lib.conformance.sagas import can_give_up, truthy
+from lib.conformance.scripts import (HANG, NOT_JSON, PARK, RETURNED, THROW, Action, call, catch,
+                                     first_times, give_up, in_turn, nap, note, pause, run, together,
+                                     value, wait)
 from lib.kills import Kills
 from lib.main import main
 from lib.programs import Program, wait_for

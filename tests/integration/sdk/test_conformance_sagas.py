@@ -5,12 +5,12 @@ import signal
 import time
 from collections.abc import Callable
 
-from conformance import peers, sagas
-from conformance.cases import Has
-from conformance.sagas import FAILS_ONCE, REPLAY, sleep_until, wait_any
-from conformance.scripts import (DECLINED, HANG, PARK, THROW, await_file, call, call_many, catch,
-                                 completed, first_times, give_up, in_turn, joined, misuse_outcome,
-                                 note, pause, run, together, value, wait)
+from lib.conformance import peers, sagas
+from lib.conformance.cases import Has
+from lib.conformance.sagas import FAILS_ONCE, REPLAY, sleep_until, wait_any
+from lib.conformance.scripts import (DECLINED, HANG, PARK, THROW, await_file, call, call_many,
+                                     catch, completed, first_times, give_up, in_turn, joined,
+                                     misuse_outcome, note, pause, run, together, value, wait)
 from lib.main import main
 from lib.programs import wait_for
 from lib.rails import ruby_environment_or_skip

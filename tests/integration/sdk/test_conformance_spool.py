@@ -10,11 +10,11 @@ import time
 import unittest
 from typing import Any
 
-from conformance import cases, peers
-from conformance.cases import Has
-from conformance.outage import App, OutageCase, Process, in_each_language
-from conformance.outage import load_tests  # noqa: F401
 from lib.cluster import SMALL_PAYLOAD
+from lib.conformance import cases, peers
+from lib.conformance.cases import Has
+from lib.conformance.outage import App, OutageCase, Process, in_each_language
+from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
 from test_conformance import setUpModule  # noqa: F401

@@ -4,9 +4,9 @@ import re
 import time
 import unittest
 
-from conformance import cases
-from conformance.outage import App, OutageCase, Process, in_each_language
-from conformance.outage import load_tests  # noqa: F401
+from lib.conformance import cases
+from lib.conformance.outage import App, OutageCase, Process, in_each_language
+from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
 from test_conformance import setUpModule  # noqa: F401

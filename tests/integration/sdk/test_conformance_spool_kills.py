@@ -6,7 +6,7 @@ import itertools
 import signal
 import threading
 
-from conformance.outage import App, Json, OutageCase
+from lib.conformance.outage import App, Json, OutageCase
 from lib.kills import KILLS, Kills
 from lib.main import main
 from lib.programs import free_ports, let_time_pass, wait_for

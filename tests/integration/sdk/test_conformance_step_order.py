@@ -3,10 +3,10 @@ import json
 import threading
 from datetime import datetime
 
-from conformance import peers
-from conformance.proxy import pass_on
-from conformance.scripts import (PARK, RETURNED, THROW, Action, catch, first_times, in_turn, nap,
-                                 note, pause, run, together)
+from lib.conformance import peers
+from lib.conformance.proxy import pass_on
+from lib.conformance.scripts import (PARK, RETURNED, THROW, Action, catch, first_times, in_turn,
+                                     nap, note, pause, run, together)
 from lib.main import main
 from lib.programs import let_time_pass
 from test_conformance_steps import SUBJECTS, FakeCase, RealCase, StepChecks, setUpModule

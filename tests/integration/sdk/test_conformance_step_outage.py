@@ -2,9 +2,9 @@
 import json
 import re
 
-from conformance import peers
-from conformance.outage import GatewayRequest
-from conformance.scripts import call_many, completed
+from lib.conformance import peers
+from lib.conformance.outage import GatewayRequest
+from lib.conformance.scripts import call_many, completed
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
 from test_conformance_steps import SUBJECTS, RealCase, setUpModule

@@ -8,14 +8,13 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from conformance import peers, scripts
-from conformance.cases import SOON, Has
-from conformance.proxy import Proxy
-from conformance.scripts import (PARK, THROW, Action, expected_attempts, await_file, call,
-                                 call_many,
-                                 completed, first_times, misuse_outcome, nap, run, together, value,
-                                 wait)
 from lib.cluster import SMALL_PAYLOAD, Case
+from lib.conformance import peers, scripts
+from lib.conformance.cases import SOON, Has
+from lib.conformance.proxy import Proxy
+from lib.conformance.scripts import (PARK, THROW, Action, await_file, call, call_many, completed,
+                                     expected_attempts, first_times, misuse_outcome, nap, run,
+                                     together, value, wait)
 from lib.kills import KILLS, Kills
 from lib.main import main
 from lib.programs import Program, free_ports, marked, wait_for

@@ -3,7 +3,7 @@
 import shlex
 import tempfile
 
-from conformance import peers
+from lib.conformance import peers
 from lib.main import main
 from lib.sdk import prepare_subject_or_skip
 from lib.web import WebCase

@@ -16,9 +16,9 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from conformance.peers import Worker
 from lib import sdk
 from lib.cluster import Case
+from lib.conformance.peers import Worker
 from lib.main import main
 from lib.programs import PATIENCE, alive, wait_for
 

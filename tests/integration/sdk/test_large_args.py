@@ -4,11 +4,11 @@ import shlex
 
 import msgpack
 
-from conformance import cases
-from conformance.outage import App, OutageCase, in_each_language
 from lib.bullmq import BullmqCase
 from lib.celery import CeleryCase
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
+from lib.conformance import cases
+from lib.conformance.outage import App, OutageCase, in_each_language
 from lib.main import main
 from lib.programs import wait_for
 from lib.released import FIFTH, SEVENTH, SIXTH, copy_library_tests, prepare_subject

@@ -5,8 +5,8 @@ import pathlib
 import sys
 import unittest
 
-from conformance.peers import Worker
 from lib.cluster import Case
+from lib.conformance.peers import Worker
 from lib.main import main
 from lib.pages import TOP
 from lib.programs import bin_folder, wait_for

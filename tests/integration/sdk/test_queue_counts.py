@@ -1,5 +1,5 @@
 """Each library and its fake count every job of a queue exactly once."""
-from conformance import peers
+from lib.conformance import peers
 from lib.main import main
 from lib.web import WebCase
 from test_conformance import SUBJECTS, Checks, setUpModule

@@ -5,10 +5,10 @@ import pathlib
 import shlex
 import shutil
 
-from conformance.outage import Gateway
 from lib import rails
 from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.celery import CeleryCase
+from lib.conformance.outage import Gateway
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
 from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, build_release, copy_library_tests

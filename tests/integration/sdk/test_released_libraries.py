@@ -11,9 +11,9 @@ import tempfile
 import unittest
 from typing import Any
 
-from conformance import cases, peers
 from lib import rails
 from lib.cluster import WORKER_READY
+from lib.conformance import cases, peers
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
 from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, SOURCE, THIRD

@@ -3,17 +3,17 @@ steps. They also work with the programs of later releases, and finish jobs that 
 import subprocess
 import unittest
 
-from postgres.test_postgres import Shared
-
-from conformance import sagas
-from conformance.cases import Has
-from conformance.sagas import wait_any
-from conformance.scripts import (DECLINED, NOT_JSON, RETURNED, THROW, await_file, call, catch,
-                                 completed, in_turn, joined, nap, note, pause, run, together, wait)
+from lib.conformance import sagas
+from lib.conformance.cases import Has
+from lib.conformance.sagas import wait_any
+from lib.conformance.scripts import (DECLINED, NOT_JSON, RETURNED, THROW, await_file, call, catch,
+                                     completed, in_turn, joined, nap, note, pause, run, together,
+                                     wait)
 from lib.main import main
 from lib.programs import wait_for
 from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
 from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
+from postgres.test_postgres import Shared
 from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]

@@ -3,7 +3,7 @@ and deliver them once it has."""
 import resource
 from collections.abc import Callable
 
-from conformance.outage import App, OutageCase
+from lib.conformance.outage import App, OutageCase
 from lib.main import main
 from lib.released import FIFTH, SEVENTH, SIXTH
 from lib.released import copy_library_tests, prepare_subject, skip_unless_selected

@@ -5,8 +5,8 @@ import shutil
 import time
 from datetime import datetime
 
-from conformance import cases
-from conformance.outage import App, OutageCase, in_each_language
+from lib.conformance import cases
+from lib.conformance.outage import App, OutageCase, in_each_language
 from lib.main import main
 from lib.released import FIFTH, SEVENTH, SIXTH, copy_library_tests, prepare_subject
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401

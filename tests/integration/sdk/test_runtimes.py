@@ -1,9 +1,9 @@
 """The tests that run only on the runtimes of lib/runtimes.py, with CURRENT_RUNTIMES=1."""
 import pathlib
 
-from conformance.peers import Worker
 from lib import runtimes, sdk
 from lib.cluster import Case
+from lib.conformance.peers import Worker
 from lib.main import main
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 

@@ -5,11 +5,11 @@ import resource
 import threading
 from typing import Any
 
-from conformance import proxy
-from conformance.answers import ROWS
-from conformance.outage import TIMEOUT_S, App, GatewayRequest, OutageCase, Process
-from conformance.outage import load_tests  # noqa: F401
 from lib.cluster import SMALL_PAYLOAD
+from lib.conformance import proxy
+from lib.conformance.answers import ROWS
+from lib.conformance.outage import TIMEOUT_S, App, GatewayRequest, OutageCase, Process
+from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import PATIENCE, wait_for
 from lib.released import FOURTH, Mixed

@@ -4,10 +4,10 @@ import os
 import signal
 import unittest
 
-from conformance import peers
-from conformance.outage import App, in_each_language
-from conformance.proxy import LAST_TRY, RetryProxy
 from lib import celery
+from lib.conformance import peers
+from lib.conformance.outage import App, in_each_language
+from lib.conformance.proxy import LAST_TRY, RetryProxy
 from lib.main import main
 from lib.pages import TOP
 from lib.programs import wait_for

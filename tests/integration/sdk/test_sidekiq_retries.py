@@ -2,7 +2,7 @@
 jobs can be retried from the console."""
 import threading
 
-from conformance.proxy import Proxy
+from lib.conformance.proxy import Proxy
 from lib.main import main
 from lib.programs import wait_for
 from lib.sidekiq import APPLICATIONS, SIDEKIQ, SidekiqCase

@@ -13,7 +13,7 @@ import unittest
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from test_postgres import STANDBY, WORK, make_replication_synchronous
+from postgres.test_postgres import STANDBY, WORK, make_replication_synchronous
 
 from lib import wire
 from lib.cluster import ADDRESS, ANYWHERE, READY, Case

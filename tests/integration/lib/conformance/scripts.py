@@ -1,7 +1,7 @@
 """Scripts for the kind `steps` (see README.md), and the expected outcomes of their jobs."""
 from typing import Any, NamedTuple
 
-from conformance.cases import VALUES, Has
+from lib.conformance.cases import VALUES, Has
 
 Action = dict[str, Any]
 THROW, PARK, NOT_JSON = {"do": "throw"}, {"do": "park"}, {"do": "not_json"}

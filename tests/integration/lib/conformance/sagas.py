@@ -3,11 +3,10 @@ import functools
 import unittest
 from typing import Any
 
-from conformance.cases import Has
-from conformance.scripts import (DECLINED, HANG, NOT_JSON, ON_PURPOSE, ONCE,
-                                 THROW, YES, Action, Case, call, call_many, catch, completed,
-                                 first_times, give_up, in_turn, misuse_outcome,
-                                 nap, note, run, value, wait)
+from lib.conformance.cases import Has
+from lib.conformance.scripts import (DECLINED, HANG, NOT_JSON, ONCE, ON_PURPOSE, THROW, YES, Action,
+                                     Case, call, call_many, catch, completed, first_times, give_up,
+                                     in_turn, misuse_outcome, nap, note, run, value, wait)
 from lib.rails import ruby_environment_or_skip
 
 DATE = {"do": "date"}

@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from conformance import peers, proxy
+from lib.conformance import peers, proxy
 from lib.programs import let_time_pass, wait_for
 from lib.web import WebCase
 from test_conformance import SUBJECTS, Checks, setUpModule

@@ -5,7 +5,7 @@ import json
 import threading
 from collections.abc import Callable
 
-from conformance import peers
+from lib.conformance import peers
 from lib.programs import wait_for
 
 LAST_TRY = 3  # A library's first two tries follow each other at once. This one follows a pause.
