@@ -2,10 +2,10 @@
 who may set it, and what each broker stores."""
 from lib import wire
 from lib.cluster import ANYWHERE, READY, Case
+from lib.job_options import SAMPLES, sample_flag_args
 from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import wait_for
-from test_job_options import SAMPLES, sample_flag_args
 
 NONE = {"max_attempts": 25, "backoff": "exponential:15s:6h", "run_timeout": "30m", "priority": 5}
 

@@ -13,12 +13,11 @@ import unittest
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from postgres.test_postgres import STANDBY, WORK, make_replication_synchronous
-
 from lib import wire
 from lib.cluster import ADDRESS, ANYWHERE, READY, Case
 from lib.main import SKIPPED, main
 from lib.postgres import Postgres, Session, make_socket_folder
+from lib.postgres_case import STANDBY, WORK, make_replication_synchronous
 from lib.programs import (Program, bin_folder, free_ports, let_time_pass, preload_library,
                           preloaded, wait_for)
 from lib.relay import Link, start_thread

@@ -5,9 +5,9 @@ import signal
 
 from lib import wire
 from lib.cluster import READY
+from lib.postgres_case import WORK, read_beat, wait_for_beats
 from lib.programs import wait_for
 from lib.stalls import LEASE_S, StallCase, main_side_by_side, stalled
-from test_postgres import WORK, read_beat, wait_for_beats
 
 JOBS = 500
 

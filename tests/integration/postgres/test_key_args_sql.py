@@ -1,9 +1,8 @@
 """The same idempotency key and JSON from a client and from SQL, where jsonb sorts the keys of
 objects and rewrites numbers."""
-from jobs.test_key_args import CONFLICT, OTHER_JSON, SAME_JSON, keyed_arg_pairs_with_outcomes
-from test_sql_jobs import FromSql
-
+from lib.key_args import CONFLICT, OTHER_JSON, SAME_JSON, keyed_arg_pairs_with_outcomes
 from lib.main import main
+from lib.postgres_case import FromSql
 
 
 class Jsonb(FromSql):

@@ -1,8 +1,7 @@
 """A standby counts as ready only if its version can serve the data and the schema."""
-from test_postgres import Shared
-
 from lib.cluster import READY
 from lib.main import main
+from lib.postgres_case import Shared
 from lib.programs import wait_for
 from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
 

@@ -6,11 +6,10 @@ import subprocess
 import sys
 import unittest
 
-from test_sql_jobs import FromSql
-
 from lib import sdk
 from lib.main import main
 from lib.pages import TOP
+from lib.postgres_case import FromSql
 from lib.web import WebCase
 
 # These print an empty line for options that may wait for a commit, and otherwise the reason.

@@ -1,15 +1,13 @@
 """Two brokers of one shard have different addresses. Programs that know both addresses find the
 broker that serves, and keep the jobs that they had at the other."""
-import re
 import signal
 import socket
-
-from test_postgres import STANDBY, WORK, Shared
 
 from lib import wire
 from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import READY
 from lib.main import main
+from lib.postgres_case import STANDBY, WORK, PairCase
 from lib.programs import bin_folder, quiet_time, wait_for
 from lib.web import WebCase
 
@@ -17,26 +15,6 @@ SCHEDULES = """
 schedules:
   tick: {kind: work, every: 1s}
 """
-
-
-class PairCase(Shared):
-    def setUp(self):
-        super().setUp()
-        self.cluster.start_broker()
-        self.first = self.cluster.restart_broker()  # After a restart, the broker has fixed ports.
-        self.second_at = {name: re.sub(r"//127\.\d+", "//127.99", endpoint)
-                          for name, endpoint in self.cluster.endpoints.items()}
-        self.second = self.cluster.start("second", self.cluster.broker_command(
-            data=self.cluster.folder / "second", **self.second_at))
-        self.second.wait_ready(STANDBY)
-        self.first_at = self.cluster.endpoints
-        self.cluster.endpoints = {
-            name: f"{endpoint},{self.second_at[name].removeprefix('tcp://')}"
-            for name, endpoint in self.first_at.items()}
-
-    def kill_first_await_second(self):
-        self.first.kill()
-        self.second.wait_ready(READY)
 
 
 class Pair(PairCase):

@@ -2,19 +2,15 @@
 health, /v1/stats, /metrics, the log, musterd --probe and muster brokers handover."""
 import os
 import pathlib
-import re
 import signal
 import socket
 import subprocess
 import unittest
 
-from test_pair import PairCase
-from test_postgres import STANDBY, Shared
-
 from lib.cluster import READY
 from lib.main import main
+from lib.postgres_case import STANDBY, PairCase, Shared, Told
 from lib.programs import wait_for
-from lib.web import WebCase
 
 HOST = socket.gethostname()
 UNSHARE = ["unshare", "-m" if os.geteuid() == 0 else "-Urm"]
@@ -24,27 +20,6 @@ SMALL_DISK = 'mount -t tmpfs -o size="$0" none "$1" && fallocate -l "$2" "$1/oth
 def can_mount():
     return subprocess.run([*UNSHARE, "mount", "-t", "tmpfs", "none", "/mnt"], check=False,
                           capture_output=True).returncode == 0
-
-
-class Told(WebCase):
-    def metrics(self):
-        """Returns /metrics as {"name" or "name label": value}, without the prefix muster_."""
-        lines = re.findall(r'^muster_(\w+){broker="[^"]*"(?:,\w+="([^"]*)")?} (.+)$',
-                           self.get("/metrics").body, re.M)
-        return {f"{name} {label}".strip(): float(value) for name, label, value in lines}
-
-    def wait_warning_shown_everywhere(self, code):
-        """Waits for a warning, and checks that it is shown everywhere while the broker stays
-        healthy."""
-        wait_for(lambda: f"warning {code}" in self.metrics(), self.metrics)
-        health = self.muster("health")
-        self.assertEqual(health.out, "healthy\n")
-        self.assertIn(f"warning: {code}: ", health.err)
-        self.assertIn(code, [one["code"] for one in self.get("/v1/stats")["health"]["warnings"]])
-
-    def run_musterd_probe(self, data):
-        status, out, err = self.musterd("--probe", f"--data={data}")
-        return status, out + err
 
 
 class Standby(Told, PairCase):

@@ -3,11 +3,10 @@ connect, or would fail."""
 import shutil
 import signal
 
-from test_postgres import Shared
-
 from lib.cluster import READY
 from lib.keys import Keys
 from lib.main import main
+from lib.postgres_case import Shared
 from lib.programs import let_time_pass, wait_for
 from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
 

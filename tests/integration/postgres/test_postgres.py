@@ -6,77 +6,17 @@ import signal
 import subprocess
 import time
 
-from broker.test_crash_loop import Submitter
-
 from lib import wire
-from lib.cluster import ANYWHERE, READY, Case
+from lib.cluster import ANYWHERE, READY
 from lib.kills import choose_seed
 from lib.main import main
 from lib.oracle import Oracle
-from lib.postgres import Postgres
+from lib.postgres_case import WORK, Shared, wait_for_beats
 from lib.programs import bin_folder, let_time_pass, quiet_time, wait_for
+from lib.submitter import Submitter
 
-STANDBY = r"^musterd: standby shard=(\d+)$"
 KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
 STOPPED_S = 20 if KILLS > 10 else 4
-WORK = 'exec sh "$HANDLERS/work.sh"'
-
-
-def read_beat(postgres, database="postgres"):
-    return int(postgres.sql("SELECT beat FROM muster.beat", database))
-
-
-def wait_for_beats(postgres, count, database="postgres"):
-    """Returns the number of the last beat that was waited for."""
-    last = read_beat(postgres, database) + count
-    wait_for(lambda: read_beat(postgres, database) >= last, "more beats")
-    return last
-
-
-def make_replication_synchronous(primary):
-    primary.sql("ALTER SYSTEM SET synchronous_standby_names = '*'")
-    primary.sql("SELECT pg_reload_conf()")
-    wait_for(lambda: primary.sql("SELECT sync_state FROM pg_stat_replication") == "sync",
-             "a synchronous replica")
-
-
-class Shared(Case):
-    settings = {"restart-grace": "20s"}  # Workers may be slow to find the other broker.
-    broker_first = False
-    encoding = "UTF8"
-
-    @classmethod
-    def setUpClass(cls):
-        cls.postgres = Postgres()
-        cls.addClassCleanup(cls.postgres.close)
-
-    def setUp(self):
-        super().setUp()
-        self.database = f"muster_{time.monotonic_ns()}"
-        self.postgres.sql(f"CREATE DATABASE {self.database} ENCODING {self.encoding}"
-                          " TEMPLATE template0")
-        self.cluster.settings["store"] = self.postgres.address_of(self.database)
-        status, out, err = self.musterd("--migrate")
-        self.assertIn("was prepared", out, f"status {status}: {err}")
-
-    def musterd(self, *flags, store=None):
-        """Runs musterd to its end, and returns (status, stdout, stderr)."""
-        command = [bin_folder() / "musterd", f"--store={store or self.cluster.settings['store']}",
-                   f"--data={self.cluster.folder}/unused", *flags]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False,
-                              stdin=subprocess.DEVNULL)
-        return done.returncode, done.stdout, done.stderr
-
-    def start_standby(self, name="standby", **settings):
-        """Starts a standby broker with the same addresses, which it binds only when it takes
-        over."""
-        program = self.cluster.start(name, self.cluster.broker_command(
-            data=self.cluster.folder / name, **settings))
-        program.wait_ready(STANDBY)
-        return program
-
-    def count_starts(self, job):
-        return sum(line[:2] == ["start", job] for line in self.cluster.handled())
 
 
 class TakeOver(Shared):

@@ -4,21 +4,12 @@ import re
 import signal
 import time
 
-from test_pair import PairCase
-from test_pair_health import Told
-from test_postgres import STANDBY, WORK, Shared, make_replication_synchronous
-
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import Postgres
+from lib.postgres_case import (FULL, STANDBY, WORK, PairCase, Shared, Told,
+                               make_replication_synchronous)
 from lib.programs import let_time_pass, quiet_time, wait_for
-
-FULL = """
-CREATE FUNCTION full_disk() RETURNS trigger LANGUAGE plpgsql AS $$
-BEGIN RAISE EXCEPTION 'could not extend file: No space left on device' USING ERRCODE = '53100'; END
-$$;
-CREATE TRIGGER full_disk BEFORE INSERT ON muster.log FOR EACH ROW %s EXECUTE FUNCTION full_disk()
-"""
 
 
 class Away(Shared):

@@ -10,11 +10,10 @@ import subprocess
 import unittest
 import unittest.mock
 
-from test_postgres import Shared, make_replication_synchronous
-
 from lib.cluster import ANYWHERE, READY
 from lib.main import main
 from lib.postgres import Pooler, Postgres, Session
+from lib.postgres_case import Shared, make_replication_synchronous
 from lib.programs import bin_folder, wait_for
 from lib.relay import Relay
 

@@ -7,14 +7,12 @@ import signal
 import subprocess
 import tempfile
 
-from test_postgres_reserve import RESERVE, ReserveCase
-from test_postgres import Shared
-from broker import test_small_disk
-from broker.test_small_disk import enter, hog, mount_image
-
+from lib import small_disk
 from lib.main import main
 from lib.postgres import Postgres
+from lib.postgres_case import RESERVE, ReserveCase, Shared
 from lib.programs import wait_for
+from lib.small_disk import enter, hog, mount_image
 
 RESULT = b"\xc5\x1f\x40" + bytes(8000)
 
@@ -93,7 +91,7 @@ class Full(ReserveCase):
         self.assertGreaterEqual(self.size_of_reserve_table(), RESERVE)
 
 
-class LocalCopy(test_small_disk.FinishedJobs, Shared):
+class LocalCopy(small_disk.FinishedJobs, Shared):
     def check_good(self):
         """Only asserts that the broker stops cleanly, and does not verify the local copy."""
         self.assertEqual(self.cluster.broker.stop(), 0)

@@ -1,10 +1,9 @@
 """The kill tests of limits and batches, where a standby takes over from each killed broker."""
-from broker.test_batch_kills import BatchKills
-from broker.test_limit_kills import LimitKills
-from test_postgres import Shared
-
+from lib.batch_kills import BatchKills
 from lib.cluster import READY
+from lib.limit_kills import LimitKills
 from lib.main import main
+from lib.postgres_case import Shared
 
 
 class ByStandby:

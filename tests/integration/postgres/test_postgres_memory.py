@@ -1,12 +1,11 @@
 """The bound on the broker's memory also holds with PostgreSQL, where a commit is copied more
 often."""
-from broker import test_waiting_memory
-from test_postgres import Shared
-
+from lib import waiting_memory
 from lib.main import main
+from lib.postgres_case import Shared
 
 
-class Waiting(test_waiting_memory.Waiting, Shared):
+class Waiting(waiting_memory.Waiting, Shared):
     pass
 
 

@@ -1,14 +1,12 @@
 """Moves jobs between a data directory and a database, and restores an old dump of the database. No
 acknowledged job may be lost, and none may be served in two places."""
 import signal
-import subprocess
-
-from test_postgres import Shared
 
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import Session
-from lib.programs import NotReady, bin_folder, wait_for
+from lib.postgres_case import Moved
+from lib.programs import bin_folder, wait_for
 
 TABLES = ("shard", "log", "snap", "beat")
 LOCK_SHARD_0 = "SELECT pg_advisory_lock(1836409716, 0)"
@@ -19,33 +17,6 @@ UNLOCK_WHEN_WANTED = """DO $$ BEGIN
     END LOOP;
     PERFORM pg_advisory_unlock_all();
 END $$"""
-
-
-class Moved(Shared):
-    def setUp(self):
-        super().setUp()
-        self.store = self.cluster.settings["store"]
-
-    def sql(self, text):
-        return self.postgres.sql(text, self.database)
-
-    def restore(self, source, *flags, status=0):
-        command = [bin_folder() / "musterd", f"--restore={source}", f"--data={self.cluster.data}"]
-        done = subprocess.run([*command, *flags], capture_output=True, text=True, timeout=60,
-                              check=False)
-        self.assertEqual(done.returncode, status, done)
-        return done.stdout + done.stderr
-
-    def restore_into_database(self, source, **more):
-        return self.restore(source, f"--store={self.store}", **more)
-
-    def capture_failed_start(self, **settings):
-        with self.assertRaises(NotReady) as caught:
-            self.cluster.start_broker(**settings)
-        return caught.exception.status, str(caught.exception)
-
-    def job_ids(self):
-        return sorted(job["id"] for job in self.json("list"))
 
 
 class Moves(Moved):

@@ -1,8 +1,6 @@
 """A job that muster web refuses because the database's disk is full stays absent."""
-from test_postgres import Shared
-from test_postgres_away import FULL
-
 from lib.main import main
+from lib.postgres_case import FULL, Shared
 from lib.web import WebCase
 
 

@@ -5,11 +5,10 @@ import pathlib
 import re
 import subprocess
 
-from test_pair import PairCase
-
 from lib.main import main
 from lib.pages import COMMAND, matches_page
 from lib.postgres import BINARIES
+from lib.postgres_case import PairCase
 from lib.programs import bin_folder, wait_for
 
 DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"

@@ -1,14 +1,13 @@
 """The current broker opens a database that a release has filled, with schema 5, 6 or 8."""
 import subprocess
 
-from release.test_released_data import COMMANDS_OF_SIXTH, NEW, OLD, Stored
-from test_sql_jobs import FromSql
-
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
+from lib.postgres_case import FromSql
 from lib.programs import wait_for
 from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, skip_unless_selected
+from lib.released_data import COMMANDS_OF_SIXTH, NEW, OLD, Stored
 
 
 class Upgrade(Stored, FromSql):

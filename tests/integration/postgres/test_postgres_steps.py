@@ -1,11 +1,10 @@
 """Steps in PostgreSQL survive a takeover and a move, and released brokers refuse a database that
 has them."""
-from broker.test_stored_steps import WithSteps
-from test_postgres import Shared
-
 from lib.cluster import READY
 from lib.main import main
+from lib.postgres_case import Shared
 from lib.released import THIRD, Mixed
+from lib.stored_steps import WithSteps
 
 
 class Kept(WithSteps, Shared):

@@ -1,8 +1,7 @@
 """The web page says that the database is away, and does not blame the broker."""
-from test_pair import PairCase
-
 from lib.main import main
 from lib.page import PageCase
+from lib.postgres_case import PairCase
 
 
 class Page(PageCase, PairCase):

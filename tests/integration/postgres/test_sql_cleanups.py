@@ -1,11 +1,10 @@
 """The expiry and retention of cleanup jobs with the store in PostgreSQL, and from SQL."""
-from jobs import test_cleanups
-from test_sql_jobs import FromSql
-
+from lib import cleanups
 from lib.main import main
+from lib.postgres_case import FromSql
 
 
-class InPostgres(test_cleanups.Cleanups, FromSql):
+class InPostgres(cleanups.Cleanups, FromSql):
     def setUp(self) -> None:
         super().setUp()
         self.start_broker_and_intake()

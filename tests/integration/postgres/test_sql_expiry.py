@@ -1,8 +1,7 @@
 """A job that expires in the inbox ends as it would in the broker, and never runs."""
-from test_sql_jobs import FromSql
-
 from lib.late_jobs import AGE_S, Json, check_late_jobs, late_jobs
 from lib.main import main
+from lib.postgres_case import FromSql
 
 
 def submit_statement(args: str, options: Json) -> str:

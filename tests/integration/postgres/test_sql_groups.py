@@ -1,9 +1,8 @@
 """Groups, unique jobs and batches from SQL: their options, their order, and their shard."""
 import json
 
-from test_sql_jobs import FromSql
-
 from lib.main import main
+from lib.postgres_case import FromSql
 from lib.programs import wait_for
 from lib.wire import PARKED
 

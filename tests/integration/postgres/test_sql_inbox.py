@@ -1,10 +1,9 @@
 """Tests what happens to rows of muster.inbox that are invalid, locked or not visible, and what the
 broker logs about them."""
-from test_sql_jobs import FromSql
-
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
 from lib.postgres import Postgres
+from lib.postgres_case import FromSql
 from lib.programs import wait_for
 
 GOOD = {"kind": "'bad'", "args": "'1'", "key": "gen_random_uuid()", "options": "'{}'"}

@@ -8,43 +8,15 @@ import re
 import threading
 import time
 
-from jobs.test_job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES, sample_flag_args
-from test_postgres import Shared
-
 from lib import wire
+from lib.job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES, sample_flag_args
 from lib.kills import choose_seed
 from lib.main import main
 from lib.postgres import Session
+from lib.postgres_case import FromSql
 from lib.programs import quiet_time, wait_for
 
 KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
-
-
-class FromSql(Shared):
-    def setUp(self):
-        super().setUp()
-        self.address = self.postgres.address_of(self.database)
-
-    def sql(self, text):
-        return self.postgres.sql(text, self.database)
-
-    def open_session(self):
-        session = Session(self.address)
-        self.addCleanup(session.close)
-        return session
-
-    def job_by_key(self, key, *words):
-        return self.json("show", "--idempotency-key", key, *words)
-
-    def start_broker_and_intake(self, **settings):
-        """Starts the broker, and waits until new rows get its shard. Earlier rows have to be
-        claimed first, so unordered jobs can overtake them."""
-        self.cluster.start_broker(**settings)
-        wait_for(lambda: self.sql("SELECT shard FROM muster.intake"), "the broker's intake")
-
-    def wait_inbox_empty(self, timeout=60):
-        wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox WHERE refused IS NULL") == "0",
-                 lambda: f"taken: {self.sql('SELECT * FROM muster.inbox LIMIT 5')}", timeout)
 
 
 class Transactions(FromSql):

@@ -1,13 +1,12 @@
 """idempotency_until and retain_for with the store in PostgreSQL, and from SQL."""
 from typing import Any
 
-from test_sql_jobs import FromSql
-from web import test_web_lifetime
-
+from lib import lifetime
 from lib.main import main
+from lib.postgres_case import FromSql
 
 
-class InPostgres(test_web_lifetime.Lifetime, FromSql):
+class InPostgres(lifetime.Lifetime, FromSql):
     def start_web(self, *flags: str, **more: Any) -> None:
         self.start_broker_and_intake()
         self.cluster.start_worker(kinds=self.kinds)

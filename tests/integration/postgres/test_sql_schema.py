@@ -4,12 +4,10 @@ import re
 import signal
 import subprocess
 
-from test_postgres import STANDBY
-from test_sql_jobs import FromSql
-
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
+from lib.postgres_case import STANDBY, FromSql
 from lib.programs import bin_folder, wait_for
 from lib.released import FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, build_release
 from lib.wire import SOURCE

@@ -4,11 +4,10 @@ import json
 import os
 import signal
 
-from test_postgres import Shared
-
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import Session
+from lib.postgres_case import Shared
 from lib.programs import quiet_time, wait_for
 
 KEPT = 2000

@@ -5,10 +5,9 @@ import signal
 import socket
 import subprocess
 
-from test_postgres import STANDBY, Shared
-
 from lib.cluster import ADDRESS, ANYWHERE, READY
 from lib.main import main
+from lib.postgres_case import STANDBY, Shared
 from lib.programs import NotReady, free_ports, wait_for
 
 WARNING = "a takeover will fail unless"

@@ -1,10 +1,9 @@
 """No wrong setting makes a broker serve an empty store in the folder of another store."""
 import signal
 
-from test_postgres_moves import Moved
-
 from lib.cluster import READY
 from lib.main import main
+from lib.postgres_case import Moved
 from lib.released import FIFTH, build_release
 
 

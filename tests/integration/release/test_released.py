@@ -10,12 +10,12 @@ import unittest
 
 from lib import wire
 from lib.cluster import Case
+from lib.job_options import sample_flag_args
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
 from lib.released import FIFTH, FIRST, FOURTH, NEWEST, SECOND, SEVENTH, SIXTH, THIRD
 from lib.released import SOURCE, Mixed, build_release
 from lib.web_access import TokenCase
-from jobs.test_job_options import sample_flag_args
 
 PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
 KINDS = {"work": "cat", "fail": "exit 3", "nap": "sleep 60"}

@@ -1,9 +1,8 @@
 """The first three releases know no steps. They open a store until it has its first step, and refuse
 it afterwards. Later ones share their steps with the current broker."""
-from broker.test_stored_steps import WithSteps
-
 from lib.main import main
 from lib.released import FIFTH, FIRST, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, Mixed
+from lib.stored_steps import WithSteps
 
 OLD = frozenset(["musterd"])
 

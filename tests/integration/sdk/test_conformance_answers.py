@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from lib.conformance.answers import ROWS, Row
+from lib.conformance.checks import setUpModule  # noqa: F401
 from lib.conformance.outage import (TIMEOUT_S, App, GatewayRequest, OutageCase, Process,
                                     in_each_language)
 from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import PATIENCE, wait_for
-from test_conformance import setUpModule  # noqa: F401
 
 MARKED = "marked"
 SENT = [row for row in ROWS if row.status != "unsent"]

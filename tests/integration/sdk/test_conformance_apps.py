@@ -8,9 +8,9 @@ import urllib.parse
 from lib.cluster import WORKER_READY, Case
 from lib.conformance import cases, peers
 from lib.conformance.cases import Has
+from lib.conformance.checks import SUBJECTS, Checks, setUpModule  # noqa: F401
 from lib.main import main
 from lib.web import WebCase
-from test_conformance import SUBJECTS, Checks, setUpModule
 
 __all__ = ["setUpModule"]
 

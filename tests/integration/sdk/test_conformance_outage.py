@@ -3,12 +3,12 @@ The cases count requests and move the library's clock, so that a busy machine ch
 import uuid
 
 from lib.conformance import cases, peers
+from lib.conformance.checks import setUpModule  # noqa: F401
 from lib.conformance.outage import TIMEOUT_S, App, OutageCase, Process, in_each_language
 from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import wait_for
 from lib.up import ANY_PORT, UpCase
-from test_conformance import setUpModule  # noqa: F401
 
 
 class FailFast(OutageCase):

@@ -9,14 +9,15 @@ import random
 import signal
 from typing import Any
 
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.sagas import can_give_up, truthy
 from lib.conformance.scripts import (HANG, NOT_JSON, PARK, RETURNED, THROW, Action, call, catch,
                                      first_times, give_up, in_turn, nap, note, pause, run, together,
                                      value, wait)
+from lib.conformance.steps import RealCase
 from lib.kills import Kills
 from lib.main import main
 from lib.programs import Program, wait_for
-from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]
 SAGAS = 12  # for each seed and language

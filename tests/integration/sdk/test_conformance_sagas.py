@@ -7,14 +7,15 @@ from collections.abc import Callable
 
 from lib.conformance import peers, sagas
 from lib.conformance.cases import Has
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.sagas import FAILS_ONCE, REPLAY, sleep_until, wait_any
 from lib.conformance.scripts import (DECLINED, HANG, PARK, THROW, await_file, call, call_many,
                                      catch, completed, first_times, give_up, in_turn, joined,
                                      misuse_outcome, note, pause, run, together, value, wait)
+from lib.conformance.steps import FakeCase, RealCase, StepChecks
 from lib.main import main
 from lib.programs import wait_for
 from lib.rails import ruby_environment_or_skip
-from test_conformance_steps import SUBJECTS, FakeCase, RealCase, StepChecks, setUpModule
 
 __all__ = ["setUpModule"]
 THREADED = "ruby", "python"

@@ -13,16 +13,14 @@ from typing import Any
 from lib.cluster import SMALL_PAYLOAD
 from lib.conformance import cases, peers
 from lib.conformance.cases import Has
-from lib.conformance.outage import App, OutageCase, Process, in_each_language
+from lib.conformance.checks import setUpModule  # noqa: F401
+from lib.conformance.outage import (BEHIND, EMPTY, ORDERED, App, OutageCase, Process,
+                                    in_each_language)
 from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from test_conformance import setUpModule  # noqa: F401
 
-ORDERED: dict[str, Any] = {"group_key": "g", "ordered": True}
 SPOOLED = {"spooled": True}
-EMPTY = {"files": 0, "bytes": 0, "oldest_age_s": 0, "refused": 0}
-BEHIND = {"thrown": {"code": "spool_behind", "may_exist": False}}
 
 
 def submit_until_direct(process: Process, args: object, **options: Any) -> Any:

@@ -5,12 +5,12 @@ import time
 import unittest
 
 from lib.conformance import cases
-from lib.conformance.outage import App, OutageCase, Process, in_each_language
+from lib.conformance.checks import setUpModule  # noqa: F401
+from lib.conformance.outage import (BEHIND, EMPTY, ORDERED, App, OutageCase, Process,
+                                    in_each_language)
 from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from test_conformance import setUpModule  # noqa: F401
-from test_conformance_spool import BEHIND, EMPTY, ORDERED
 
 IS_ROOT = os.geteuid() == 0
 OBEYING_MODES = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-all"] if IS_ROOT else []

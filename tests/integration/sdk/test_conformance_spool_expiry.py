@@ -1,9 +1,9 @@
 """A job that expires in the spool ends as it would in the broker, and never runs."""
+from lib.conformance.checks import setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase, in_each_language, load_tests  # noqa: F401
 from lib.late_jobs import AGE_S, EXPIRED, HANDLED, ORDERED, check_late_jobs, late_jobs
 from lib.main import main
 from lib.released import FIFTH, Mixed
-from test_conformance import setUpModule  # noqa: F401
 
 
 def deliver(app: App, *lines: bytes) -> None:

@@ -6,11 +6,11 @@ import itertools
 import signal
 import threading
 
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, Json, OutageCase
 from lib.kills import KILLS, Kills
 from lib.main import main
 from lib.programs import free_ports, let_time_pass, wait_for
-from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 MODES = (True, "always", True)  # the option `spool` of each process
 

@@ -3,12 +3,12 @@ jobs, and when its jobs grow old."""
 import json
 import re
 
-from lib.conformance.outage import App, GatewayRequest, OutageCase, Process, in_each_language
+from lib.conformance.checks import setUpModule  # noqa: F401
+from lib.conformance.outage import (ORDERED, App, GatewayRequest, OutageCase, Process,
+                                    in_each_language)
 from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from test_conformance import setUpModule  # noqa: F401
-from test_conformance_spool import ORDERED
 
 SUSPECT = "<iframe>"
 OLD = "spooled jobs have been waiting for"

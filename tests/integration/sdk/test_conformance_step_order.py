@@ -4,12 +4,13 @@ import threading
 from datetime import datetime
 
 from lib.conformance import peers
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.proxy import pass_on
 from lib.conformance.scripts import (PARK, RETURNED, THROW, Action, catch, first_times, in_turn,
                                      nap, note, pause, run, together)
+from lib.conformance.steps import FakeCase, RealCase, StepChecks
 from lib.main import main
 from lib.programs import let_time_pass
-from test_conformance_steps import SUBJECTS, FakeCase, RealCase, StepChecks, setUpModule
 
 __all__ = ["setUpModule"]
 ORDER = note("order", RETURNED)

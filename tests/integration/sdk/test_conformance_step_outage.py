@@ -3,11 +3,12 @@ import json
 import re
 
 from lib.conformance import peers
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import GatewayRequest
 from lib.conformance.scripts import call_many, completed
+from lib.conformance.steps import RealCase
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]
 TIMEOUT_S = 0.5

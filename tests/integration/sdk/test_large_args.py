@@ -8,12 +8,12 @@ from lib.bullmq import BullmqCase
 from lib.celery import CeleryCase
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.conformance import cases
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase, in_each_language
 from lib.main import main
 from lib.programs import wait_for
 from lib.released import FIFTH, SEVENTH, SIXTH, copy_library_tests, prepare_subject
 from lib.sidekiq import APPLICATIONS, SidekiqCase
-from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 PATIENT = {"heartbeat": "5s", "lease": "60s"}
 TOO_BIG = {"thrown": {"code": "too_big", "message": cases.Has("max-payload"), "may_exist": False}}

@@ -1,8 +1,8 @@
 """The kill test of durable steps, with the jobs in PostgreSQL."""
-from postgres.test_postgres import Shared
-
+from lib.conformance.checks import setUpModule  # noqa: F401
+from lib.conformance.steps import RealCase, StepKills
 from lib.main import main
-from test_conformance_steps import RealCase, StepKills, setUpModule
+from lib.postgres_case import Shared
 
 __all__ = ["setUpModule"]
 

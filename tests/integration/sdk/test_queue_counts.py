@@ -1,8 +1,8 @@
 """Each library and its fake count every job of a queue exactly once."""
 from lib.conformance import peers
+from lib.conformance.checks import SUBJECTS, Checks, setUpModule  # noqa: F401
 from lib.main import main
 from lib.web import WebCase
-from test_conformance import SUBJECTS, Checks, setUpModule
 
 __all__ = ["setUpModule"]
 

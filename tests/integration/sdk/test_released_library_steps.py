@@ -5,16 +5,17 @@ import unittest
 
 from lib.conformance import sagas
 from lib.conformance.cases import Has
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.sagas import wait_any
 from lib.conformance.scripts import (DECLINED, NOT_JSON, RETURNED, THROW, await_file, call, catch,
                                      completed, in_turn, joined, nap, note, pause, run, together,
                                      wait)
+from lib.conformance.steps import RealCase
 from lib.main import main
+from lib.postgres_case import Shared
 from lib.programs import wait_for
 from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
 from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
-from postgres.test_postgres import Shared
-from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]
 

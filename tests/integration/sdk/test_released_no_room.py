@@ -3,11 +3,11 @@ and deliver them once it has."""
 import resource
 from collections.abc import Callable
 
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase
 from lib.main import main
 from lib.released import FIFTH, SEVENTH, SIXTH
 from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
-from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
 class NoRoom(OutageCase):

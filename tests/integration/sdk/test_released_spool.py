@@ -6,10 +6,10 @@ import time
 from datetime import datetime
 
 from lib.conformance import cases
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase, in_each_language
 from lib.main import main
 from lib.released import FIFTH, SEVENTH, SIXTH, copy_library_tests, prepare_subject
-from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
 class Spool(OutageCase):

@@ -3,9 +3,9 @@ import pathlib
 
 from lib import runtimes, sdk
 from lib.cluster import Case
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.peers import Worker
 from lib.main import main
-from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
 class Runtimes(Case):

@@ -8,12 +8,12 @@ from typing import Any
 from lib.cluster import SMALL_PAYLOAD
 from lib.conformance import proxy
 from lib.conformance.answers import ROWS
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import TIMEOUT_S, App, GatewayRequest, OutageCase, Process
 from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import PATIENCE, wait_for
 from lib.released import FOURTH, Mixed
-from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 HUGE_RESERVE = "1000000GiB"
 

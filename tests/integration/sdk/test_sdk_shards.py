@@ -6,13 +6,13 @@ import unittest
 
 from lib import celery
 from lib.conformance import peers
+from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, in_each_language
 from lib.conformance.proxy import LAST_TRY, RetryProxy
 from lib.main import main
 from lib.pages import TOP
 from lib.programs import wait_for
 from lib.shards import ShardsCase, shard_of
-from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 TIMEOUT_S = 300
 RESERVE_S = 0.25  # With so little time left, a library begins no request: it might end in doubt.

@@ -4,9 +4,9 @@ import re
 import shlex
 import signal
 
+from lib.app import PYTHON, App
 from lib.main import main
 from lib.programs import CRASH_SIGNAL, alive
-from worker.test_app import PYTHON, App
 
 
 class OutOfMemory(App):

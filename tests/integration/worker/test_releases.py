@@ -2,8 +2,8 @@
 import os
 import signal
 
+from lib.app import APP, App
 from lib.main import main
-from worker.test_app import APP, App
 
 
 class LoadTimeout(App):

@@ -2,9 +2,9 @@
 import os
 import shlex
 
+from lib.app import PYTHON, App
 from lib.main import main
 from lib.programs import CRASH_SIGNAL, let_time_pass
-from worker.test_app import PYTHON, App
 
 HELLO = {"rerun_alone": True}
 

@@ -15,13 +15,16 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from lib.conformance import peers, proxy
+from lib.conformance.checks import SUBJECTS, Checks, setUpModule
 from lib.programs import let_time_pass, wait_for
 from lib.web import WebCase
-from test_conformance import SUBJECTS, Checks, setUpModule
 
 Json = dict[str, Any]
 Reply = str | Callable[["GatewayRequest"], None]
 TIMEOUT_S = 70  # The driver gives up sooner, so a submit that waits this long fails its test.
+ORDERED: dict[str, Any] = {"group_key": "g", "ordered": True}
+EMPTY = {"files": 0, "bytes": 0, "oldest_age_s": 0, "refused": 0}
+BEHIND = {"thrown": {"code": "spool_behind", "may_exist": False}}
 
 
 class Gateway(peers.Web):
