@@ -5,8 +5,8 @@
 #include "broker/core/clients/clients.h"
 #include "broker/core/jobs/kind_meter.h"
 #include "broker/core/jobs/may_start.h"
+#include "broker/core/jobs/pace.h"
 #include "broker/core/jobs/unblock.h"
-#include "broker/core/pace/pace.h"
 #include "broker/core/schedules/schedules.h"
 #include "proto/base/err.h"
 

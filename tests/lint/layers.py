@@ -12,7 +12,7 @@ from sources import Finding, output
 ORDER = """
 proto/base < proto/base/text < proto/model < proto/wire < proto/json, proto/conn < proto/settings
 proto/base/text < proto/base/os < proto/wire
-proto/model < broker/model < broker/core/pace < broker/core/jobs < broker/core/inspect
+proto/model < broker/model < broker/core/jobs < broker/core/inspect
 broker/core/inspect < broker/core/workers < broker/core/clients
 broker/core/clients < broker/core/schedules < broker/core/requests < broker/core
 broker/model, proto/base/os < broker/store/engine < broker/store/lmdb < broker/store

@@ -3,8 +3,8 @@
  * Jobs become due in any order, so each may change pages of its own. What that costs depends on the
  * disk, and everybody's submits wait behind it. Like a congestion window, the limit therefore
  * follows how long the last jobs had to wait for their commit. Times are monotonic. */
-#ifndef BROKER_CORE_PACE_PACE_H
-#define BROKER_CORE_PACE_PACE_H
+#ifndef BROKER_CORE_JOBS_PACE_H
+#define BROKER_CORE_JOBS_PACE_H
 
 #include "broker/model/batch.h"
 

@@ -1,5 +1,5 @@
 /* pace.c: adapts the limit for due jobs to the speed of the disk. */
-#include "broker/core/pace/pace.h"
+#include "broker/core/jobs/pace.h"
 
 #include "proto/base/compare.h"
 
