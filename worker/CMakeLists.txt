@@ -1,5 +1,5 @@
 # muster-worker.
-foreach(folder lib process exec serve app)
+foreach(folder lib process job_io exec serve app)
   add_subdirectory(${folder})
 endforeach()
 

@@ -7,7 +7,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 #include "proto/base/text/text.h"
-#include "worker/exec/log_out.h"
+#include "worker/job_io/log_out.h"
 
 #define LOG_MS  60000u
 #define LAST_MS 1000u /* nothing is logged this close to the end of the drain */

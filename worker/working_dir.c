@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "proto/settings/sections.h"
-#include "worker/exec/log_out.h"
+#include "worker/job_io/log_out.h"
 
 /* A worker must not send these to the broker, since an old worker would restore old values. */
 static const enum section unapplied[] = {SECTION_LIMITS, SECTION_SCHEDULES, SECTION_DEFAULTS,

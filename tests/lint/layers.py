@@ -20,7 +20,7 @@ broker/store < broker/store/backup < broker/store/salvage, broker/store/pg
 proto/settings < broker/net
 broker/core, broker/store/salvage, broker/store/pg, broker/net < broker/run < broker
 proto/settings, client/include < worker/lib/handler < worker/lib/session < worker/lib
-worker/lib < worker/process < worker/exec, worker/serve < worker/app < worker
+worker/lib < worker/process < worker/job_io < worker/exec, worker/serve < worker/app < worker
 proto/settings, client/include < client/lib < client/input, client/cron, client/feed
 client/input, client/cron, client/feed < client/schedules < client/scheduler, client/web/auth
 client/web/auth < client/web

@@ -3,7 +3,7 @@
 #ifndef WORKER_APP_APP_H
 #define WORKER_APP_APP_H
 
-#include "worker/exec/command.h"
+#include "worker/job_io/command.h"
 #include "worker/lib/handler/pool.h"
 #include "worker/lib/queue_list.h"
 

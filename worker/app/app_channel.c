@@ -15,7 +15,7 @@
 
 #include "proto/base/text/clean.h"
 #include "worker/app/app_state.h"
-#include "worker/exec/exit_status.h"
+#include "worker/job_io/exit_status.h"
 #include "worker/process/pipes.h"
 #include "worker/process/tree.h"
 

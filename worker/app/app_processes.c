@@ -7,8 +7,8 @@
 
 #include "proto/base/text/text.h"
 #include "worker/app/app_state.h"
-#include "worker/exec/exec_outcome.h"
-#include "worker/exec/script_hints.h"
+#include "worker/job_io/exec_outcome.h"
+#include "worker/job_io/script_hints.h"
 
 /* Chunks to read after a process has ended; this is more than a socket holds. */
 #define FINAL_READS      64u

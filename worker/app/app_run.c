@@ -7,10 +7,10 @@
 #include "proto/base/text/text.h"
 #include "worker/app/app_large_values.h"
 #include "worker/app/app_state.h"
-#include "worker/exec/exec_outcome.h"
-#include "worker/exec/exit_status.h"
+#include "worker/job_io/exec_outcome.h"
+#include "worker/job_io/exit_status.h"
+#include "worker/job_io/serve_outcome.h"
 #include "worker/lib/handler/run.h"
-#include "worker/serve/serve_outcome.h"
 
 /* How long a suspect waits for a process. */
 #define WAIT_US   (RUN_TIMEOUT_GRACE_MS * UINT64_C(1000) / 2)

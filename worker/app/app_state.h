@@ -11,8 +11,8 @@
 #include "worker/app/app_hello.h"
 #include "worker/app/read_watch.h"
 #include "worker/app/start_marks.h"
-#include "worker/exec/report_lines.h"
-#include "worker/serve/serve_line.h"
+#include "worker/job_io/report_lines.h"
+#include "worker/job_io/serve_line.h"
 
 #define NEVER         UINT64_MAX
 #define SECOND_US     UINT64_C(1000000)

@@ -10,7 +10,7 @@
 #include <signal.h>
 
 #include "worker/app/app_state.h"
-#include "worker/exec/exit_status.h"
+#include "worker/job_io/exit_status.h"
 
 /* The maps need a limit, because jobs that other workers finish are never removed. */
 #define REMEMBERED_MAX (2 * SLOTS_MAX)

@@ -4,7 +4,7 @@
 
 #include <muster/worker.h>
 
-#include "worker/exec/command.h"
+#include "worker/job_io/command.h"
 
 /* Runs one job; `user` is a struct command. */
 void exec_run(muster_run_t *run, void *user);

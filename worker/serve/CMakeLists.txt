@@ -1,4 +1,2 @@
 # --serve: processes that stay for many jobs.
-target_sources(
-  muster_exec PRIVATE
-  serve.c serve_child.c serve_line.c serve_messages.c serve_outcome.c serve_pool.c)
+target_sources(muster_exec PRIVATE serve.c serve_child.c serve_messages.c serve_pool.c)

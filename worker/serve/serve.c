@@ -16,15 +16,15 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
 #include "proto/base/text/clean.h"
-#include "worker/exec/exec_outcome.h"
-#include "worker/exec/exit_status.h"
-#include "worker/exec/report_lines.h"
+#include "worker/job_io/exec_outcome.h"
+#include "worker/job_io/exit_status.h"
+#include "worker/job_io/report_lines.h"
+#include "worker/job_io/serve_line.h"
+#include "worker/job_io/serve_outcome.h"
 #include "worker/lib/handler/pool.h"
 #include "worker/lib/handler/run.h"
 #include "worker/process/pipes.h"
-#include "worker/serve/serve_line.h"
 #include "worker/serve/serve_messages.h"
-#include "worker/serve/serve_outcome.h"
 
 #define HOLD_MS       10000u /* how long a job waits for a running process */
 #define CLOSED_MS     1000u  /* from closing its input to its end */

@@ -13,11 +13,11 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/text/clean.h"
 #include "proto/base/text/encoding_detect.h"
-#include "worker/exec/exec_outcome.h"
-#include "worker/exec/log_out.h"
+#include "worker/job_io/exec_outcome.h"
+#include "worker/job_io/log_out.h"
+#include "worker/job_io/serve_line.h"
 #include "worker/lib/handler/run.h"
 #include "worker/process/pipes.h"
-#include "worker/serve/serve_line.h"
 #include "worker/serve/serve_messages.h"
 
 #define SCRATCH_MAX    (64u << 20)

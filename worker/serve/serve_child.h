@@ -8,8 +8,8 @@
 #include <poll.h>
 
 #include "proto/base/list.h"
-#include "worker/exec/capture.h"
-#include "worker/exec/command.h"
+#include "worker/job_io/capture.h"
+#include "worker/job_io/command.h"
 
 #define WHEN_WANTED UINT64_MAX /* as start_ms: not before a job needs it */
 

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "worker/exec/exec_outcome.h"
-#include "worker/exec/exit_status.h"
-#include "worker/exec/script_hints.h"
-#include "worker/serve/serve_line.h"
+#include "worker/job_io/exec_outcome.h"
+#include "worker/job_io/exit_status.h"
+#include "worker/job_io/script_hints.h"
+#include "worker/job_io/serve_line.h"
 
 void serve_describe_exit(const struct serve_child *c, char *out, size_t out_size)
 {

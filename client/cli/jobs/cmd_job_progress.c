@@ -1,7 +1,7 @@
 /* cmd_job_progress.c: the commands `job progress`, `checkpoint`, `again` and `hold`, with which a
  * handler reports on its own job. Each writes a line to a pipe from the worker. Only the worker
- * checks the line (worker/exec/report_lines.c), and it complains in the job's log, so a wrong line
- * does not make the handler fail. */
+ * checks the line (worker/job_io/report_lines.c), and it complains in the job's log, so a wrong
+ * line does not make the handler fail. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>

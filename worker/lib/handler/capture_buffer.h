@@ -1,4 +1,4 @@
-/* capture_buffer.h: the bytes kept of a command's output. worker/exec/capture.h fills it, and
+/* capture_buffer.h: the bytes kept of a command's output. worker/job_io/capture.h fills it, and
  * the live log reads it. */
 #ifndef WORKER_LIB_HANDLER_CAPTURE_BUFFER_H
 #define WORKER_LIB_HANDLER_CAPTURE_BUFFER_H

@@ -8,7 +8,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "worker/exec/capture.h"
+#include "worker/job_io/capture.h"
 #include "worker/lib/handler/job.h"
 #include "worker/lib/handler/live_log.h"
 

@@ -1,7 +1,7 @@
 /* stack_trace.h: uncaught errors. Many runtimes end their report of one with a stack trace or with
  * their version, and not with the line that says what went wrong. */
-#ifndef WORKER_EXEC_STACK_TRACE_H
-#define WORKER_EXEC_STACK_TRACE_H
+#ifndef WORKER_JOB_IO_STACK_TRACE_H
+#define WORKER_JOB_IO_STACK_TRACE_H
 
 #include "proto/base/slice.h"
 

@@ -1,11 +1,11 @@
 /* exec_output.h: a command's captured output. A failed attempt has no result, so its
  * standard output goes into the log. */
-#ifndef WORKER_EXEC_EXEC_OUTPUT_H
-#define WORKER_EXEC_EXEC_OUTPUT_H
+#ifndef WORKER_JOB_IO_EXEC_OUTPUT_H
+#define WORKER_JOB_IO_EXEC_OUTPUT_H
 
 #include <muster/worker.h>
 
-#include "worker/exec/capture.h"
+#include "worker/job_io/capture.h"
 
 struct exec_output {
     struct capture head; /* the start of standard output, as much as a result may have */

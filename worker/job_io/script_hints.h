@@ -1,7 +1,7 @@
 /* script_hints.h: explains problems with a handler's file where the shell's own message does not
  * help: people save scripts on Windows, or copy them to machines without the interpreter. */
-#ifndef WORKER_EXEC_SCRIPT_HINTS_H
-#define WORKER_EXEC_SCRIPT_HINTS_H
+#ifndef WORKER_JOB_IO_SCRIPT_HINTS_H
+#define WORKER_JOB_IO_SCRIPT_HINTS_H
 
 #include <stdbool.h>
 #include <stddef.h>

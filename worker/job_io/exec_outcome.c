@@ -1,5 +1,5 @@
 /* exec_outcome.c: the table of exit statuses, and messages for people. */
-#include "worker/exec/exec_outcome.h"
+#include "worker/job_io/exec_outcome.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -10,8 +10,8 @@
 
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
-#include "worker/exec/exit_status.h"
-#include "worker/exec/script_hints.h"
+#include "worker/job_io/exit_status.h"
+#include "worker/job_io/script_hints.h"
 #include "worker/lib/handler/pool.h"
 
 #define SHUTDOWN_WAIT_MS 1000u /* how long the worker's signal may follow a command's SIGTERM */

@@ -1,5 +1,5 @@
 /* terminal_line.c: emulates one row of a terminal, with its characters and a cursor. */
-#include "worker/exec/terminal_line.h"
+#include "worker/job_io/terminal_line.h"
 
 #include "proto/base/limits.h"
 #include "proto/base/text/clean.h"

@@ -1,5 +1,5 @@
 /* command.c: tracks whether a command can be started, and logs its failures at a limited rate. */
-#include "worker/exec/command.h"
+#include "worker/job_io/command.h"
 
 #include <stdarg.h>
 #include <stdio.h>

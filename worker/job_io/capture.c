@@ -1,5 +1,5 @@
 /* capture.c: keeps the beginning or the end of a stream, and converts it to a result. */
-#include "worker/exec/capture.h"
+#include "worker/job_io/capture.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,8 +10,8 @@
 #include "proto/base/text/encoding_detect.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
-#include "worker/exec/stack_trace.h"
-#include "worker/exec/terminal_line.h"
+#include "worker/job_io/stack_trace.h"
+#include "worker/job_io/terminal_line.h"
 #include "worker/lib/handler/live_log.h"
 
 #define TEXT_HEADER 5u  /* of the longest msgpack string header */

@@ -1,7 +1,7 @@
 /* progress_text.h: parses progress reports, as text or as msgpack. Both parsers return NULL on
  * success, and otherwise the rule that the report breaks, for people. */
-#ifndef WORKER_EXEC_PROGRESS_TEXT_H
-#define WORKER_EXEC_PROGRESS_TEXT_H
+#ifndef WORKER_JOB_IO_PROGRESS_TEXT_H
+#define WORKER_JOB_IO_PROGRESS_TEXT_H
 
 #include "worker/lib/handler/report.h"
 

@@ -1,6 +1,6 @@
 /* log_out.h: writes to standard error without waiting forever. */
-#ifndef WORKER_EXEC_LOG_OUT_H
-#define WORKER_EXEC_LOG_OUT_H
+#ifndef WORKER_JOB_IO_LOG_OUT_H
+#define WORKER_JOB_IO_LOG_OUT_H
 
 #include <stddef.h>
 

@@ -1,12 +1,12 @@
 /* exec_outcome.h: sets the outcome of a job from the way its command ended, according to the table
  * in docs/exec.md. */
-#ifndef WORKER_EXEC_EXEC_OUTCOME_H
-#define WORKER_EXEC_EXEC_OUTCOME_H
+#ifndef WORKER_JOB_IO_EXEC_OUTCOME_H
+#define WORKER_JOB_IO_EXEC_OUTCOME_H
 
 #include <muster/worker.h>
 
-#include "worker/exec/command.h"
-#include "worker/exec/exec_output.h"
+#include "worker/job_io/command.h"
+#include "worker/job_io/exec_output.h"
 #include "worker/lib/handler/run.h"
 
 /* Whether this is the wait status of a shell that could not execute its command. */

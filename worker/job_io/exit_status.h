@@ -1,6 +1,6 @@
 /* exit_status.h: how a process ended, from the status of waitpid(). */
-#ifndef WORKER_EXEC_EXIT_STATUS_H
-#define WORKER_EXEC_EXIT_STATUS_H
+#ifndef WORKER_JOB_IO_EXIT_STATUS_H
+#define WORKER_JOB_IO_EXIT_STATUS_H
 
 #include <muster/worker.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /* serve_line.c: writes jobs and reads answers as lines of JSON. */
-#include "worker/serve/serve_line.h"
+#include "worker/job_io/serve_line.h"
 
 #include <stdio.h>
 

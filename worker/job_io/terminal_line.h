@@ -1,6 +1,6 @@
 /* terminal_line.h: what remains visible of a line after it was written to a terminal. */
-#ifndef WORKER_EXEC_TERMINAL_LINE_H
-#define WORKER_EXEC_TERMINAL_LINE_H
+#ifndef WORKER_JOB_IO_TERMINAL_LINE_H
+#define WORKER_JOB_IO_TERMINAL_LINE_H
 
 #include "proto/base/slice.h"
 

@@ -1,5 +1,5 @@
 /* exit_status.c: wait statuses as text and codes. */
-#include "worker/exec/exit_status.h"
+#include "worker/job_io/exit_status.h"
 
 #include <signal.h>
 #include <stdio.h>

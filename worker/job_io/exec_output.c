@@ -1,5 +1,5 @@
 /* exec_output.c: separates text from JSON in standard output, and joins it with standard error. */
-#include "worker/exec/exec_output.h"
+#include "worker/job_io/exec_output.h"
 
 #include "proto/base/compare.h"
 #include "proto/base/limits.h"

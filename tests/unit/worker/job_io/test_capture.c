@@ -8,7 +8,7 @@
 
 #include "proto/base/text/clean.h"
 #include "proto/json/json.h"
-#include "worker/exec/capture.h"
+#include "worker/job_io/capture.h"
 
 static void the_last_line_is_what_a_terminal_shows(void **state)
 {

@@ -1,11 +1,11 @@
 /* report_lines.c: turns the lines that a running command reports into progress, checkpoints and log
  * lines, and warns in the job's log about invalid ones. */
-#include "worker/exec/report_lines.h"
+#include "worker/job_io/report_lines.h"
 
 #include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
-#include "worker/exec/progress_text.h"
+#include "worker/job_io/progress_text.h"
 
 #define LINE_MAX_BYTES (CHECKPOINT_MAX_BYTES * JSON_GROWTH + 1024)
 #define WARNINGS_BYTES 4096u

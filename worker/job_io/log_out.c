@@ -1,6 +1,6 @@
 /* log_out.c: writes to standard error in pieces that a pipe accepts as a whole, and only when there
  * is room. */
-#include "worker/exec/log_out.h"
+#include "worker/job_io/log_out.h"
 
 #include <errno.h>
 #include <limits.h>

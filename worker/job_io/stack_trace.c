@@ -1,6 +1,6 @@
 /* stack_trace.c: finds the error message in the report of an uncaught error, with a table of what
  * known runtimes print. For any other log, the last line is the message. */
-#include "worker/exec/stack_trace.h"
+#include "worker/job_io/stack_trace.h"
 
 #include <fnmatch.h>
 #include <stdbool.h>

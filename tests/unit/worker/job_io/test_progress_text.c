@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "worker/exec/progress_text.h"
+#include "worker/job_io/progress_text.h"
 
 static void numbers_and_text_are_read(void **state)
 {

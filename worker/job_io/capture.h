@@ -1,7 +1,7 @@
 /* capture.h: the output of a command: keeps the first or last bytes of a stream, and converts them
  * to a result. */
-#ifndef WORKER_EXEC_CAPTURE_H
-#define WORKER_EXEC_CAPTURE_H
+#ifndef WORKER_JOB_IO_CAPTURE_H
+#define WORKER_JOB_IO_CAPTURE_H
 
 #include "proto/base/buf.h"
 #include "worker/lib/handler/capture_buffer.h"

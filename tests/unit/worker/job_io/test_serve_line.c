@@ -9,9 +9,9 @@
 
 #include "proto/base/os/handle.h"
 #include "proto/json/json.h"
+#include "worker/job_io/serve_line.h"
 #include "worker/lib/handler/job.h"
 #include "worker/lib/handler/run.h"
-#include "worker/serve/serve_line.h"
 
 static struct buf scratch;
 static char why[200];

@@ -1,5 +1,5 @@
 /* script_hints.c: finds out from the first bytes of a script why it could not be run. */
-#include "worker/exec/script_hints.h"
+#include "worker/job_io/script_hints.h"
 
 #include <fcntl.h>
 #include <stdio.h>

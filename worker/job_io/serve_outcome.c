@@ -1,11 +1,11 @@
 /* serve_outcome.c: sets outcomes from answers. As with commands, the reason for stopping a job
  * matters: after a timeout no answer counts, after a cancel only success, and when the worker
  * stops, success and a snooze. */
-#include "worker/serve/serve_outcome.h"
+#include "worker/job_io/serve_outcome.h"
 
 #include <stdio.h>
 
-#include "worker/exec/exec_outcome.h"
+#include "worker/job_io/exec_outcome.h"
 #include "worker/lib/handler/run.h"
 
 /* The work is done, whatever happens to its result: one that is too large is cut. */

@@ -1,6 +1,6 @@
 /* command.h: a command of the worker, from --exec or --serve, and log messages about it. */
-#ifndef WORKER_EXEC_COMMAND_H
-#define WORKER_EXEC_COMMAND_H
+#ifndef WORKER_JOB_IO_COMMAND_H
+#define WORKER_JOB_IO_COMMAND_H
 
 #include <stdatomic.h>
 

@@ -1,6 +1,6 @@
 /* progress_text.c: parses the progress that a command reports. Numbers of any size are accepted
  * without overflow, and a value above the total counts as the total. */
-#include "worker/exec/progress_text.h"
+#include "worker/job_io/progress_text.h"
 
 #include "proto/base/text/clean.h"
 #include "proto/base/text/words.h"

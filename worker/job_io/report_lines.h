@@ -1,15 +1,15 @@
 /* report_lines.h: reads what a running command reports, on descriptor 3 (exec.c) or between its
  * answers (serve.c), as described in docs/exec.md. Invalid lines do not harm the job: its log
  * immediately says what was expected, once per rule. */
-#ifndef WORKER_EXEC_REPORT_LINES_H
-#define WORKER_EXEC_REPORT_LINES_H
+#ifndef WORKER_JOB_IO_REPORT_LINES_H
+#define WORKER_JOB_IO_REPORT_LINES_H
 
 #include <muster/worker.h>
 
-#include "worker/exec/capture.h"
+#include "worker/job_io/capture.h"
+#include "worker/job_io/serve_line.h"
 #include "worker/lib/handler/report.h"
 #include "worker/lib/handler/run.h"
-#include "worker/serve/serve_line.h"
 
 struct report_lines {
     muster_run_t *run;
