@@ -20,7 +20,7 @@ broker/store < broker/store/backup < broker/store/salvage, broker/store/pg
 proto/settings < broker/net
 broker/core, broker/store/salvage, broker/store/pg, broker/net < broker/run < broker
 proto/settings, client/include < worker/lib/handler < worker/lib/session < worker/lib
-worker/lib < worker/process < worker/job_io < worker/exec, worker/serve < worker/app < worker
+worker/lib < worker/process < worker/job_io < worker/exec, worker/serve, worker/app < worker
 proto/settings, client/include < client/lib < client/input, client/cron, client/feed
 client/input, client/cron, client/feed < client/schedules < client/scheduler, client/web/auth
 client/web/auth < client/web
@@ -32,8 +32,6 @@ docs/examples
 """
 # For a folder, the layers that it may use in addition to those that ORDER allows.
 ALSO = {
-    "worker/exec": {"worker/serve"},
-    "worker/serve": {"worker/exec"},
     "client/cli/bench": {"worker/lib", "worker/lib/handler"},
 }
 # Folders whose headers their subfolders may include: those headers hold the shared state.

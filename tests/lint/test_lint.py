@@ -289,7 +289,13 @@ class Lint(unittest.TestCase):
                  ("client/cli/a.c", "client/web/http/a.h", False),
                  ("client/cli/b.c", "client/web/auth/a.h", True),
                  ("client/cli/c.c", "worker/lib/a.h", False),
-                 ("client/cli/bench/a.c", "worker/lib/a.h", True))
+                 ("client/cli/bench/a.c", "worker/lib/a.h", True),
+                 ("worker/exec/a.c", "worker/serve/a.h", False),
+                 ("worker/serve/a.c", "worker/exec/a.h", False),
+                 ("worker/app/a.c", "worker/exec/a.h", False),
+                 ("worker/app/b.c", "worker/serve/a.h", False),
+                 ("worker/app/c.c", "worker/job_io/a.h", True),
+                 ("worker/job_io/a.c", "worker/app/a.h", False))
         for path, header, _ in pairs:
             self.put(path, f'#include "{header}"\n')
             self.put(header, "")
