@@ -140,13 +140,26 @@ void web_waiting(struct request *r)
     pending_ask(r, &a, answer_waiting_kinds);
 }
 
+static void answer_visible_workers(struct request *r, int error, muster_reply_t *reply)
+{
+    if (error || grant_is_unrestricted(&r->grant)) {
+        answer_reply_body(r, error, reply);
+        return;
+    }
+    struct buf list;
+    buf_init(&list, reply_body(reply).len + WRITER_SLACK_BYTES);
+    worker_scope_filter_list(&r->grant, reply_body(reply), &list);
+    answer_msgpack(r, 200, buf_slice(&list));
+    buf_fini(&list);
+}
+
 void web_workers(struct request *r)
 {
     if (!worker_scope_has_control_queue(&r->grant) &&
         !token_scope_require_all_queues(r, "viewing or managing workers"))
         return;
     struct ask a = ask_workers();
-    pending_ask(r, &a, worker_scope_answer_list);
+    pending_ask(r, &a, answer_visible_workers);
 }
 
 /* Drains or resumes the workers with the path's name. The answer lists them, since several may have

@@ -2,11 +2,9 @@
 #include "client/web/request/worker_scope.h"
 
 #include "client/lib/reply_fields.h"
-#include "client/web/request/pending.h"
 #include "proto/wire/map_writer.h"
 
-#define CONTROL_SUFFIX     ".control"
-#define WRITER_SLACK_BYTES 8 /* room for the header of an array */
+#define CONTROL_SUFFIX ".control"
 
 typedef bool entry_filter_fn(const struct grant *g, struct slice entry);
 
@@ -100,19 +98,11 @@ static void write_worker(const struct grant *g, struct slice worker, struct buf 
     wire_map_end(&map);
 }
 
-void worker_scope_answer_list(struct request *r, int error, muster_reply_t *reply)
+void worker_scope_filter_list(const struct grant *g, struct slice array, struct buf *to)
 {
-    if (error || grant_is_unrestricted(&r->grant)) {
-        answer_reply_body(r, error, reply);
-        return;
-    }
-    struct field_list workers = field_list_of(reply);
-    struct buf list;
-    buf_init(&list, reply_body(reply).len + WRITER_SLACK_BYTES);
-    wire_array(&list, count_visible(&r->grant, workers, is_visible_worker));
+    struct field_list workers = field_entries_of(array);
+    wire_array(to, count_visible(g, workers, is_visible_worker));
     for (struct slice worker; field_list_next(&workers, &worker);)
-        if (is_visible_worker(&r->grant, worker))
-            write_worker(&r->grant, worker, &list);
-    answer_msgpack(r, 200, buf_slice(&list));
-    buf_fini(&list);
+        if (is_visible_worker(g, worker))
+            write_worker(g, worker, to);
 }
