@@ -7,7 +7,7 @@ add_library(muster_web STATIC loop.c options.c routes.c standby.c)
 set(web_libraries muster_feed muster_input muster_schedules muster_web_auth PkgConfig::MHD
                   PkgConfig::CZMQ)
 target_link_libraries(muster_web PUBLIC ${web_libraries})
-foreach(folder http request api events history)
+foreach(folder http celery request api events history)
   add_subdirectory(${folder})
 endforeach()
 

@@ -23,7 +23,7 @@ proto/settings, client/include < worker/lib/handler < worker/lib/session < worke
 worker/lib < worker/process < worker/job_io < worker/exec, worker/serve, worker/app < worker
 proto/settings, client/include < client/lib < client/input, client/cron, client/feed
 client/input, client/cron, client/feed < client/schedules < client/scheduler, client/web/auth
-client/web/auth < client/web
+client/web/auth < client/web/celery < client/web
 client/schedules < client/alerts/rules < client/alerts/send < client/alerts/watch
 client/alerts/watch < client/alerts/find < client/alerts
 client/scheduler, client/web/auth < client/cli

@@ -290,6 +290,7 @@ class Lint(unittest.TestCase):
                  ("client/cli/b.c", "client/web/auth/a.h", True),
                  ("client/cli/c.c", "worker/lib/a.h", False),
                  ("client/cli/bench/a.c", "worker/lib/a.h", True),
+                 ("client/web/celery/a.c", "client/web/request/a.h", False),
                  ("worker/exec/a.c", "worker/serve/a.h", False),
                  ("worker/serve/a.c", "worker/exec/a.h", False),
                  ("worker/app/a.c", "worker/exec/a.h", False),

@@ -4,11 +4,11 @@
 
 #include "client/lib/brokers_status.h"
 #include "client/lib/reply_fields.h"
+#include "client/web/celery/worker_scope.h"
 #include "client/web/http/params.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/redact.h"
 #include "client/web/request/token_scope.h"
-#include "client/web/request/worker_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/compare.h"

@@ -8,12 +8,12 @@
 #include <stdlib.h>
 
 #include "client/lib/reply_fields.h"
+#include "client/web/celery/command_scope.h"
 #include "client/web/events/events.h"
 #include "client/web/events/job_json.h"
 #include "client/web/events/job_log.h"
 #include "client/web/http/params.h"
 #include "client/web/http/problem.h"
-#include "client/web/request/command_scope.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/redact.h"
 #include "client/web/request/token_scope.h"

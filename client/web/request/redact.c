@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "client/lib/reply_fields.h"
-#include "client/web/request/command_scope.h"
+#include "client/web/celery/command_scope.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/words.h"
 #include "proto/json/json_scan.h"

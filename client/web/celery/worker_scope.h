@@ -1,7 +1,7 @@
 /* worker_scope.h: what a token that is limited to some queues may see of the workers. Celery sends
  * a remote control command as one job for each worker, so it must be able to find them. */
-#ifndef CLIENT_WEB_REQUEST_WORKER_SCOPE_H
-#define CLIENT_WEB_REQUEST_WORKER_SCOPE_H
+#ifndef CLIENT_WEB_CELERY_WORKER_SCOPE_H
+#define CLIENT_WEB_CELERY_WORKER_SCOPE_H
 
 #include "client/web/auth/grant.h"
 #include "proto/base/buf.h"

@@ -1,7 +1,7 @@
 /* command_scope.h: what a token that is limited to some queues may see of Celery's remote control
  * commands. Teams share a control queue, and a reply describes the whole worker. */
-#ifndef CLIENT_WEB_REQUEST_COMMAND_SCOPE_H
-#define CLIENT_WEB_REQUEST_COMMAND_SCOPE_H
+#ifndef CLIENT_WEB_CELERY_COMMAND_SCOPE_H
+#define CLIENT_WEB_CELERY_COMMAND_SCOPE_H
 
 #include "proto/model/access.h"
 

@@ -1,5 +1,5 @@
 /* command_scope.c: decides which parts of a Celery command could describe other queues. */
-#include "client/web/request/command_scope.h"
+#include "client/web/celery/command_scope.h"
 
 #include <fnmatch.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* worker_scope.c: lists workers for a limited token, without anything about other queues. */
-#include "client/web/request/worker_scope.h"
+#include "client/web/celery/worker_scope.h"
 
 #include "client/lib/reply_fields.h"
 #include "proto/wire/map_writer.h"
