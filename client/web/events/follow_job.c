@@ -50,7 +50,7 @@ struct follow {
     uint64_t refreshed_ms;       /* when the broker was last asked */
     char last[16];               /* the type of the job's latest event, such as "completed" */
     bool waits, ended;
-    bool ordinary; /* it is known not to be one of Celery's commands */
+    bool ordinary; /* it is known not to be a remote control command */
     bool unsure;   /* the last question was not answered */
 };
 

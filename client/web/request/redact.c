@@ -7,13 +7,12 @@
 
 #include "client/lib/reply_fields.h"
 #include "client/web/celery/command_scope.h"
-#include "proto/base/text/text.h"
+#include "client/web/celery/data_keys.h"
 #include "proto/base/text/words.h"
 #include "proto/json/json_scan.h"
 #include "proto/wire/map_writer.h"
 
 #define SIDEKIQ_ID_PATH "sidekiq.jid"
-#define CELERY_ID_PATH  "celery.headers.id"
 #define REDACT_JSON     "\"" REDACT_TEXT "\""
 /* Under this key, the library for BullMQ stores a value that muster would refuse, as JSON text. */
 #define WRAPPER_KEY "$json"
@@ -29,7 +28,7 @@ void redact_set_hidden_keys(const char *keys)
 enum place {
     IN_OWN_DATA,
     IN_USER_DATA,
-    IN_CELERY_REPLY, /* the result of a remote control command */
+    IN_COMMAND_REPLY, /* the result of a remote control command */
 };
 
 struct copy {
@@ -38,17 +37,11 @@ struct copy {
     const struct access *within; /* the reader's queues; NULL: its token is unrestricted */
 };
 
-/* Celery describes a task's arguments under these keys, only for display. */
-static bool is_description_key(struct slice key)
-{
-    return slice_is(key, "argsrepr") || slice_is(key, "kwargsrepr");
-}
-
 static bool is_hidden_key(struct slice key)
 {
     struct slice one;
     /* A description is free text, in which keys cannot be found reliably. */
-    if (hidden_keys && is_description_key(key))
+    if (hidden_keys && items_include(CELERY_DESCRIPTION_KEYS, key))
         return true;
     for (const char *keys = hidden_keys; item_take(&keys, &one);)
         if (one.len && one.len == key.len &&
@@ -64,7 +57,7 @@ static bool is_user_data_key(struct slice key)
     return slice_is(key, "args") || slice_is(key, "result") || slice_is(key, "checkpoint");
 }
 
-/* ---- Celery's replies, which have arguments and settings as text ---- */
+/* ---- free text, such as the arguments and settings in a command's reply ---- */
 
 static bool ends_with_word(struct slice text, struct slice word)
 {
@@ -88,7 +81,7 @@ static bool ends_with_hidden_key(struct slice text)
     return false;
 }
 
-/* Whether the text begins with "://USER:PASSWORD@", and Celery has not masked that password. */
+/* Whether the text begins with "://USER:PASSWORD@", and that password is not just asterisks. */
 static bool starts_with_url_password(struct slice text)
 {
     const size_t start = strlen("://");
@@ -122,13 +115,11 @@ static bool text_has_secret(struct slice text)
     return false;
 }
 
-/* With safe=True, a task's args and kwargs are its argsrepr and kwargsrepr. The result itself is
- * text if the reply was truncated, perhaps between a key and its value. */
 static bool is_data_as_text(struct slice key, struct wire_reader value)
 {
     struct wire_token token;
-    return (slice_is(key, "args") || slice_is(key, "kwargs") || slice_is(key, "result")) &&
-           !wire_read(&value, &token) && token.kind == WIRE_STR;
+    return items_include(CELERY_DATA_AS_TEXT_KEYS, key) && !wire_read(&value, &token) &&
+           token.kind == WIRE_STR;
 }
 
 /* ---- JSON as text: progress, truncated results, and BullMQ's wrapped values ---- */
@@ -211,7 +202,7 @@ static bool is_json_text(struct slice key, struct wire_reader value, enum place 
         return false;
     if (place == IN_OWN_DATA)
         return slice_is(key, "text"); /* of progress; muster's own texts contain no JSON */
-    if (place == IN_CELERY_REPLY)
+    if (place == IN_COMMAND_REPLY)
         return false; /* stricter rules apply there */
     return slice_is(key, WRAPPER_KEY) || (slice_is(key, "result") && cut_note_length(token.bytes));
 }
@@ -288,7 +279,7 @@ static int copy_sizes_of_cut_values(struct copy *c)
 static enum place place_under_key(struct slice map, struct slice key)
 {
     if (hidden_keys && slice_is(key, "result") && command_scope_is_command(map))
-        return IN_CELERY_REPLY;
+        return IN_COMMAND_REPLY;
     return is_user_data_key(key) ? IN_USER_DATA : IN_OWN_DATA;
 }
 
@@ -333,7 +324,7 @@ static int copy_redacted_pair(struct copy *c, struct slice map, enum place place
         place = place_under_key(map, key.bytes);
     else if (is_hidden_key(key.bytes))
         return hide_value(c);
-    if (place == IN_CELERY_REPLY && is_data_as_text(key.bytes, c->from))
+    if (place == IN_COMMAND_REPLY && is_data_as_text(key.bytes, c->from))
         return hide_value(c);
     if (is_json_text(key.bytes, c->from, place))
         return copy_masked_json_text(c);
@@ -348,7 +339,7 @@ static int copy_redacted_value(struct copy *c, enum place place)
     int error = wire_read(&ahead, &token);
     if (error)
         return error;
-    if (place == IN_CELERY_REPLY && token.kind == WIRE_STR && text_has_secret(token.bytes))
+    if (place == IN_COMMAND_REPLY && token.kind == WIRE_STR && text_has_secret(token.bytes))
         return hide_value(c);
     if (token.kind != WIRE_ARRAY && token.kind != WIRE_MAP) {
         error = wire_skip(&c->from, &bytes);
@@ -473,7 +464,7 @@ static struct slice find_placeholder(struct wire_reader *r, struct slice within)
         struct wire_token key = {.kind = WIRE_NIL};
         if (token.kind == WIRE_MAP && wire_read(r, &key))
             break;
-        bool hides = key.kind == WIRE_STR && !is_description_key(key.bytes) &&
+        bool hides = key.kind == WIRE_STR && !items_include(CELERY_DESCRIPTION_KEYS, key.bytes) &&
                      (is_hidden_key(key.bytes) || slice_is(key.bytes, WRAPPER_KEY));
         found = find_placeholder(r, hides ? key.bytes : within);
     }

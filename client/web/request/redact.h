@@ -23,8 +23,8 @@ int redact_to_json_for_scope(struct slice value, const struct access *within,
                              struct buf *out) MUSTER_MUSTCHECK;
 /* Replaces the values of the hidden keys in `args`, in place. Returns 0 or MUSTER_ENOMEM. */
 int redact_args_in_place(json_t *args) MUSTER_MUSTCHECK;
-/* Returns LIST's id_paths: where args have Sidekiq's jid and Celery's task ID, unless these are
- * hidden too. */
+/* Returns LIST's id_paths: where args have a framework's own ID for the job, unless that is hidden
+ * too. */
 const char *redact_visible_id_paths(void);
 /* Refuses a msgpack value that has REDACT_TEXT under a hidden key. Such a value was copied from an
  * answer, and a job would take the text for the secret. Returns 0, or MUSTER_EINVAL with `why`. */
