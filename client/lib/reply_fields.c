@@ -106,10 +106,16 @@ struct wire_token field_wire_token(struct slice map, const char *name)
     return wire_read(&r, &token) ? (struct wire_token){.kind = WIRE_NIL} : token;
 }
 
+struct slice field_text_of(struct slice value)
+{
+    struct wire_reader r = {value};
+    struct wire_token token;
+    return !wire_read(&r, &token) && token.kind == WIRE_STR ? token.bytes : SLICE_EMPTY;
+}
+
 struct slice field_text(struct slice entry, const char *name)
 {
-    struct wire_token token = field_wire_token(entry, name);
-    return token.kind == WIRE_STR ? token.bytes : SLICE_EMPTY;
+    return field_text_of(field_value(entry, name));
 }
 
 uint64_t field_job_id(struct slice job)

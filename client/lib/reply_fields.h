@@ -28,6 +28,8 @@ struct slice field_first_entry(const muster_reply_t *reply);
 struct slice field_value(struct slice map, const char *name);
 /* Returns the decoded value of a key; its kind is WIRE_NIL if the map lacks the key. */
 struct wire_token field_wire_token(struct slice map, const char *name);
+/* Returns the text of an encoded string. It is empty if the value is not a string. */
+struct slice field_text_of(struct slice value);
 /* Returns the string under a key, or an empty slice. */
 struct slice field_text(struct slice entry, const char *name);
 /* Returns the ID in a job's map, or 0. */

@@ -173,11 +173,9 @@ static bool parse_signals_field(struct body *b, struct slice *ret)
     struct field_list names = field_entries_of(field_value(buf_slice(&b->packed), "signals"));
     bool valid = true;
     for (struct slice entry; valid && field_list_next(&names, &entry);) {
-        struct wire_token name;
-        valid =
-            wire_read(&(struct wire_reader){entry}, &name) == 0 && name.kind == WIRE_STR &&
-            step_name_valid(name.bytes) &&
-            !buf_printf(&b->signals, "%s%.*s", b->signals.len ? "\n" : "", SLICE_FMT(name.bytes));
+        struct slice name = field_text_of(entry);
+        valid = step_name_valid(name) &&
+                !buf_printf(&b->signals, "%s%.*s", b->signals.len ? "\n" : "", SLICE_FMT(name));
     }
     *ret = buf_slice(&b->signals);
     return (valid && step_signals_valid(*ret)) ||

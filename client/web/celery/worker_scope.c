@@ -25,24 +25,16 @@ bool worker_scope_has_control_queue(const struct grant *g)
     return grant_reaches_queue(g, slice_str("celery" CONTROL_SUFFIX));
 }
 
-static struct slice decode_name(struct slice entry)
-{
-    struct wire_token name;
-    if (wire_read(&(struct wire_reader){entry}, &name) || name.kind != WIRE_STR)
-        return SLICE_EMPTY;
-    return name.bytes;
-}
-
 static bool is_visible_queue(const struct grant *g, struct slice entry)
 {
-    return grant_reaches_queue(g, decode_name(entry));
+    return grant_reaches_queue(g, field_text_of(entry));
 }
 
 /* A worker does not say which kind belongs to which queue, so the application's own kinds are left
  * out. The kinds of commands begin with their control queue and a slash. */
 static bool is_visible_kind(const struct grant *g, struct slice entry)
 {
-    struct slice kind = decode_name(entry);
+    struct slice kind = field_text_of(entry);
     /* The libraries recognize Sidekiq's and Celery's workers by these, as before a move. */
     if (slice_is(kind, "*") || slice_is(kind, "celery.cancelled"))
         return true;
@@ -63,7 +55,7 @@ static bool is_visible_worker(const struct grant *g, struct slice worker)
     for (struct slice queue; field_list_next(&queues, &queue);) {
         if (!is_visible_queue(g, queue))
             serves_others = true;
-        else if (!worker_scope_is_control_queue(decode_name(queue)))
+        else if (!worker_scope_is_control_queue(field_text_of(queue)))
             return true;
     }
     return !serves_others;
