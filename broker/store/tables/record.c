@@ -2,6 +2,8 @@
  * so the results are valid values whatever was on the disk. */
 #include "broker/store/tables/record.h"
 
+#include "proto/base/compare.h"
+
 /* FIELD(bit, member, default, maximum): numbers that are only written if they differ from the
  * default. */
 #define HEAD_FIELDS(FIELD)                                                                         \
@@ -20,29 +22,13 @@
 #define SPEC_BOUND 240
 
 static const uint32_t spec_bits = 0
-#define SPEC_NUMBER(bit, type, member, usual) | 1u << (bit)
-#define SPEC_BACKOFF(bit, member)             | 1u << (bit)
-#define SPEC_SESSION(bit, member)             | 1u << (bit)
-#define SPEC_BYTES(bit, member)               | 1u << (bit)
+#define SPEC_OTHER(bit, ...) | 1u << (bit)
 #include "broker/model/job_spec.def"
     ;
 
 size_t spec_bound(const struct job_spec *spec)
 {
     return SPEC_BOUND + job_spec_slices_length(spec);
-}
-
-/* Depends on the bits in job_spec.def. */
-uint64_t spec_format(const struct job_spec *spec)
-{
-    uint64_t bits = job_spec_non_default_bits(spec);
-    return bits >> 29   ? STORE_FORMAT_LIFETIME
-           : bits >> 28 ? STORE_FORMAT_SAGAS
-           : bits >> 26 ? STORE_FORMAT_FAILURES
-           : bits >> 14 ? STORE_FORMAT_FLOW
-           : bits >> 11 ? STORE_FORMAT_LONG_WORK
-           : bits >> 8  ? STORE_FORMAT_DEFAULTS
-                        : STORE_FORMAT_FIRST;
 }
 
 static void encode_backoff(struct enc *e, const struct backoff *b)
@@ -70,25 +56,29 @@ static void decode_session(struct dec *d, uint8_t ret[SESSION_ID_BYTES])
         memcpy(ret, id.data, SESSION_ID_BYTES);
 }
 
-#define SPEC_NOTHING(...)
 #define IF_SET(bit, what)                                                                          \
     if (unusual & 1u << (bit))                                                                     \
         what;
+
+uint64_t spec_format(const struct job_spec *spec)
+{
+    uint32_t unusual = job_spec_non_default_bits(spec);
+    uint64_t needed = STORE_FORMAT_FIRST;
+#define SPEC_OTHER(bit, format, ...) IF_SET(bit, needed = max_u64(needed, STORE_FORMAT_##format))
+#include "broker/model/job_spec.def"
+    return needed;
+}
 
 void spec_encode(struct enc *e, const struct job_spec *spec)
 {
     uint32_t unusual = job_spec_non_default_bits(spec);
     enc_var(e, unusual);
-#define SPEC_NUMBER(bit, type, member, usual) IF_SET(bit, enc_var(e, spec->member))
-#define SPEC_BACKOFF                          SPEC_NOTHING
-#define SPEC_SESSION                          SPEC_NOTHING
-#define SPEC_BYTES                            SPEC_NOTHING
+#define SPEC_NUMBER(bit, format, type, member, usual) IF_SET(bit, enc_var(e, spec->member))
 #include "broker/model/job_spec.def"
-#define SPEC_NUMBER               SPEC_NOTHING
-#define SPEC_BACKOFF(bit, member) IF_SET(bit, encode_backoff(e, &spec->member))
-#define SPEC_SESSION(bit, member)                                                                  \
+#define SPEC_BACKOFF(bit, format, member) IF_SET(bit, encode_backoff(e, &spec->member))
+#define SPEC_SESSION(bit, format, member)                                                          \
     IF_SET(bit, enc_raw(e, slice_of(spec->member, sizeof spec->member)))
-#define SPEC_BYTES(bit, member) IF_SET(bit, enc_bytes(e, spec->member))
+#define SPEC_BYTES(bit, format, member) IF_SET(bit, enc_bytes(e, spec->member))
 #include "broker/model/job_spec.def"
 }
 
@@ -98,16 +88,12 @@ void spec_decode(struct dec *d, struct job_spec *ret)
     uint64_t unusual = dec_upto(d, spec_bits);
     if (!unusual)
         return;
-#define SPEC_NUMBER(bit, type, member, usual)                                                      \
+#define SPEC_NUMBER(bit, format, type, member, usual)                                              \
     IF_SET(bit, ret->member = (type)dec_upto(d, (type) ~(type)0))
-#define SPEC_BACKOFF SPEC_NOTHING
-#define SPEC_SESSION SPEC_NOTHING
-#define SPEC_BYTES   SPEC_NOTHING
 #include "broker/model/job_spec.def"
-#define SPEC_NUMBER               SPEC_NOTHING
-#define SPEC_BACKOFF(bit, member) IF_SET(bit, decode_backoff(d, &ret->member))
-#define SPEC_SESSION(bit, member) IF_SET(bit, decode_session(d, ret->member))
-#define SPEC_BYTES(bit, member)   IF_SET(bit, ret->member = dec_bytes(d))
+#define SPEC_BACKOFF(bit, format, member) IF_SET(bit, decode_backoff(d, &ret->member))
+#define SPEC_SESSION(bit, format, member) IF_SET(bit, decode_session(d, ret->member))
+#define SPEC_BYTES(bit, format, member)   IF_SET(bit, ret->member = dec_bytes(d))
 #include "broker/model/job_spec.def"
 }
 

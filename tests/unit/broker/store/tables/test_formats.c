@@ -52,10 +52,10 @@ static void a_job_needs_the_newest_format_of_its_members(void **state)
     struct job_spec spec = job_spec_default;
 #define CHECK_MEMBER(member)                                                                       \
     check_spec_member(#member, offsetof(struct job_spec, member), sizeof spec.member);
-#define SPEC_NUMBER(bit, type, member, usual) CHECK_MEMBER(member)
-#define SPEC_BACKOFF(bit, member)             CHECK_MEMBER(member)
-#define SPEC_SESSION(bit, member)             CHECK_MEMBER(member)
-#define SPEC_BYTES(bit, member)               CHECK_MEMBER(member)
+#define SPEC_NUMBER(bit, format, type, member, usual) CHECK_MEMBER(member)
+#define SPEC_BACKOFF(bit, format, member)             CHECK_MEMBER(member)
+#define SPEC_SESSION(bit, format, member)             CHECK_MEMBER(member)
+#define SPEC_BYTES(bit, format, member)               CHECK_MEMBER(member)
 #include "broker/model/job_spec.def"
     assert_int_equal(spec_format(&spec), 2);
     spec.max_attempts = spec.stall_ms = spec.discard_failed = 1;
