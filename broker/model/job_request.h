@@ -20,8 +20,7 @@
 struct job_request {
     /* JOB_OPTION_BIT() of the options that were given, or for which a submit wants no default */
     uint32_t said;
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    REQUEST_##place(KIND, uint64_t member;)
+#define JOB_OPTION(key, flag, KIND, member, place, ...) REQUEST_##place(KIND, uint64_t member;)
 #include "proto/model/job_options.def"
     struct job_spec spec;
 };
@@ -37,7 +36,7 @@ struct defaults {
 static inline struct job_request job_request_empty(void)
 {
     return (struct job_request){
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, ...)                                    \
     REQUEST_##place(KIND, .member = (unsaid), )
 #include "proto/model/job_options.def"
         .spec = job_spec_default};
@@ -54,7 +53,7 @@ static inline uint32_t job_request_non_default_bits(const struct job_request *a)
 #define UNUSUAL_NAME(...)                  0
 #define UNUSUAL_NUMBER(member, unsaid)     (a->member != (unsaid))
 #define UNUSUAL_DURATION(member, unsaid)   (a->member != (unsaid))
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, ...)                                    \
     options |= UNUSUAL_##place(KIND, member, unsaid) ? JOB_OPTION_BIT(JOB_OPTION_##key) : 0;
 #include "proto/model/job_options.def"
     return options;

@@ -29,9 +29,7 @@ static const struct job_spec job_spec_default = {
 /* The bit of each row, such as SPEC_BIT_meta. */
 enum {
 #define SPEC_NUMBER(bit, format, type, member, usual) SPEC_BIT_##member = (bit),
-#define SPEC_BACKOFF(bit, format, member)             SPEC_BIT_##member = (bit),
-#define SPEC_SESSION(bit, format, member)             SPEC_BIT_##member = (bit),
-#define SPEC_BYTES(bit, format, member)               SPEC_BIT_##member = (bit),
+#define SPEC_OTHER(bit, format, member)               SPEC_BIT_##member = (bit),
 #include "broker/model/job_spec.def"
 };
 

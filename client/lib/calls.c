@@ -27,6 +27,19 @@ static bool needs_list_count(const struct msg_list *list)
     return list->count || list->except_retain_for_ms || list->blocked;
 }
 
+/* `places` is the offset of the message's job_option_place in job_option_row. */
+static uint64_t options_need(const void *message, uint64_t has, size_t places)
+{
+    uint64_t needed = 0;
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
+        const struct job_option_place *p =
+            (const void *)((const char *)&job_option_rows[i] + places);
+        if (p->bit && job_option_is_given(i, (const char *)message + p->at, has & p->bit))
+            needed |= job_option_rows[i].capability;
+    }
+    return needed;
+}
+
 /* Returns the capabilities for options that an older broker would store, but ignore. */
 static uint64_t schedules_need(const struct msg_schedule_put *put)
 {
@@ -36,22 +49,11 @@ static uint64_t schedules_need(const struct msg_schedule_put *put)
         struct msg_schedule s;
         struct slice one = slice_of(at, slice_u32_at(put->lengths, i));
         if (!wire_decode_schedule(one, &s, NULL, 0))
-            needed |= (s.on_failure.len || s.discard_failed ? CAN_ON_FAILURE : 0) |
-                      (s.handle_cancelled ? CAN_SAGAS : 0) |
-                      (s.offset_s || s.ignore_started ? CAN_SCHEDULE_OFFSET : 0) |
-                      (s.has & MSG_BIT(schedule, retain_for_ms) ? CAN_LIFETIME : 0);
+            needed |= options_need(&s, s.has, offsetof(struct job_option_row, schedule)) |
+                      (s.offset_s || s.ignore_started ? CAN_SCHEDULE_OFFSET : 0);
         at += one.len;
     }
     return needed;
-}
-
-static uint64_t defaults_need(const struct msg_defaults_set *set)
-{
-    if (set->has & MSG_BIT(defaults_set, retain_for_ms))
-        return CAN_LIFETIME;
-    if (set->handle_cancelled)
-        return CAN_SAGAS;
-    return set->on_failure.len || set->discard_failed ? CAN_ON_FAILURE : CAN_DEFAULTS;
 }
 
 /* Returns the capabilities that a request needs beyond the first release. */
@@ -98,7 +100,8 @@ static uint64_t needs(const struct msg *request)
     case MSG_SCHEDULE_PUT:
         return schedules_need(&request->schedule_put);
     case MSG_DEFAULTS_SET:
-        return defaults_need(&request->defaults_set);
+        return CAN_DEFAULTS | options_need(&request->defaults_set, request->defaults_set.has,
+                                           offsetof(struct job_option_row, defaults));
     case MSG_DEFAULTS:
         return CAN_DEFAULTS;
     case MSG_DELETE:

@@ -41,12 +41,12 @@
 #define UNSET_HANDLER   UNSET_VALUE
 
 const struct job_options job_options_none = {.values = {
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, ...)                                    \
     [JOB_OPTION_##key] = UNSET_##KIND(unsaid),
 #include "proto/model/job_options.def"
                                              }};
 
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, ...)                       \
     _Static_assert(!JOB_OPTION_HAS_TEXT(JOB_OPTION_IS_##KIND) || (most) < JOB_OPTION_TEXT_BYTES,   \
                    #key " may be longer than the longest text");
 #include "proto/model/job_options.def"
@@ -223,24 +223,26 @@ bool job_options_need_submit_order(const struct job_options *options)
 
 const char *job_options_why_unsupported(const struct job_options *options, uint64_t capabilities)
 {
-    uint32_t group_options = options->flow & (JOB_OPTION_BIT(JOB_OPTION_BATCHES) - 1);
-    if (options->flow != group_options && !(capabilities & CAN_BATCHES))
-        return "the broker is too old to support batches; upgrade it";
-    if (group_options && !(capabilities & CAN_FLOW))
-        return "the broker is too old to support groups and unique jobs; upgrade it";
-    bool has_failure_options = options->values[JOB_OPTION_on_failure].number ||
-                               options->values[JOB_OPTION_discard_failed].number;
-    if (has_failure_options && !(capabilities & CAN_ON_FAILURE))
-        return "the broker is too old to support the on_failure and discard_failed options; "
-               "upgrade it";
-    if (options->values[JOB_OPTION_handle_cancelled].number && !(capabilities & CAN_SAGAS))
-        return "the broker is too old to support the handle_cancelled option; upgrade it";
-    bool has_lifetime = options->values[JOB_OPTION_idempotency_until].number ||
-                        options->values[JOB_OPTION_retain_for].number != RETAIN_FOR_UNSET;
-    if (has_lifetime && !(capabilities & CAN_LIFETIME))
-        return "the broker is too old to support the idempotency_until and retain_for options; "
-               "upgrade it";
-    return NULL;
+#define TOO_OLD(feature) "the broker is too old to support " feature "; upgrade it"
+    static const struct {
+        uint64_t capability;
+        const char *why;
+    } refusals[] = {
+        {CAN_BATCHES, TOO_OLD("batches")},
+        {CAN_FLOW, TOO_OLD("groups and unique jobs")},
+        {CAN_ON_FAILURE, TOO_OLD("the on_failure and discard_failed options")},
+        {CAN_SAGAS, TOO_OLD("the handle_cancelled option")},
+        {CAN_LIFETIME, TOO_OLD("the idempotency_until and retain_for options")},
+    };
+    uint64_t lacking = 0;
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++) /* a copy without keys still has `flow` */
+        if (options->flow & JOB_OPTION_BIT(i) ||
+            options->values[i].number != job_option_rows[i].unsaid)
+            lacking |= job_option_rows[i].capability & ~capabilities;
+    for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++)
+        if (lacking & refusals[i].capability)
+            return refusals[i].why;
+    return lacking ? TOO_OLD("one of this job's options") : NULL;
 }
 
 static int check_option_value(const struct job_value *value, const struct job_option_row *row)
@@ -300,7 +302,7 @@ static inline bool is_same_option_ignoring_keys(enum job_option_kind kind,
 bool job_options_equal(const struct job_options *a, const struct job_options *b)
 {
     bool same = a->own == b->own && a->flow == b->flow;
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, ...)                                                           \
     same =                                                                                         \
         same && is_same_option_ignoring_keys(JOB_OPTION_IS_##KIND, &a->values[JOB_OPTION_##key],   \
                                              &b->values[JOB_OPTION_##key]);
@@ -321,7 +323,7 @@ static inline uint64_t hash_option(uint64_t hash, enum job_option_kind kind,
 uint64_t job_options_hash(const struct job_options *options)
 {
     uint64_t hash = (uint64_t)options->own << 32 | options->flow;
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, ...)                                                           \
     hash = hash_option(hash, JOB_OPTION_IS_##KIND, &options->values[JOB_OPTION_##key]);
 #include "proto/model/job_options.def"
     return hash;

@@ -11,8 +11,7 @@ enum key_until { KEY_UNTIL_AGED, KEY_UNTIL_ENDED, KEY_UNTIL_DELETED };
 #define RETAIN_FOR_UNSET UINT64_MAX /* 0 is a value: the job is not kept at all */
 
 enum job_option {
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    JOB_OPTION_##key,
+#define JOB_OPTION(key, ...) JOB_OPTION_##key,
 #include "proto/model/job_options.def"
     JOB_OPTIONS
 };

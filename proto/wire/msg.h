@@ -41,6 +41,7 @@ enum msg_type {
 
 /* Bits of WELCOME's `capabilities`, such as CAN_DRAIN. */
 enum {
+    CAN_NONE = 0,
 #define CAPABILITY(symbol, bit, about) CAN_##symbol = 1 << (bit),
 #include "proto/wire/capabilities.def"
 };

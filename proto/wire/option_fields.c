@@ -28,13 +28,10 @@
 #define BATCH_AT(message, member)     PLACE(message, member)
 #define BATCHES_AT(message, member)   PLACE(message, member)
 
-#define SCHEDULE_KEPT(KIND, member) KIND##_AT(schedule, member)
-#define SCHEDULE_BOTH(KIND, member) KIND##_AT(schedule, member)
-#define SCHEDULE_SUBMIT(KIND, member)                                                              \
-    {                                                                                              \
-        0                                                                                          \
-    }
-#define SCHEDULE_ALONE SCHEDULE_SUBMIT
+#define SCHEDULE_KEPT(KIND, member)   KIND##_AT(schedule, member)
+#define SCHEDULE_BOTH(KIND, member)   KIND##_AT(schedule, member)
+#define SCHEDULE_SUBMIT(KIND, member) NOWHERE
+#define SCHEDULE_ALONE                SCHEDULE_SUBMIT
 
 /* Options that differ from job to job have no default, and neither has the queue, since queues have
  * defaults themselves. */
@@ -55,13 +52,14 @@
 #define DEFAULTS_ALONE(KIND, member)  NOWHERE
 
 const struct job_option_row job_option_rows[JOB_OPTIONS] = {
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, format, capability, ...)   \
     [JOB_OPTION_##key] = {#key,                                                                    \
                           "--" flag,                                                               \
                           JOB_OPTION_IS_##KIND,                                                    \
                           unsaid,                                                                  \
                           least,                                                                   \
                           most,                                                                    \
+                          CAN_##capability,                                                        \
                           KIND##_AT(submit, member),                                               \
                           SCHEDULE_##place(KIND, member),                                          \
                           DEFAULTS_##place(KIND, member)},
@@ -94,6 +92,16 @@ bool job_option_is_builtin_default(enum job_option option, uint64_t value)
 {
     const struct job_option_row *row = &job_option_rows[option];
     return !is_name_option(row) && value == row->unsaid;
+}
+
+bool job_option_is_given(enum job_option option, const void *field, bool has_bit)
+{
+    const struct job_option_row *row = &job_option_rows[option];
+    if (row->unsaid || row->kind == JOB_OPTION_IS_BACKOFF)
+        return has_bit;
+    if (JOB_OPTION_HAS_TEXT(row->kind))
+        return ((const struct slice *)field)->len > 0;
+    return *(const uint64_t *)field != 0;
 }
 
 /* Each rule is about a job with the first option: it `needs` the second, or else excludes it. */

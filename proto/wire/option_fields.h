@@ -47,7 +47,7 @@ struct job_option_place {
 struct job_option_row {
     const char *key, *flag;
     enum job_option_kind kind;
-    uint64_t unsaid, least, most;
+    uint64_t unsaid, least, most, capability;
     struct job_option_place submit, schedule;
     /* If its `bit` is 0, the option cannot have a default by kind or queue. */
     struct job_option_place defaults;
@@ -67,6 +67,9 @@ enum job_option job_option_find(struct slice key);
 bool job_option_is_none(enum job_option option, struct slice text);
 /* Whether a value equals the built-in default. For a text, `value` is its number of bytes. */
 bool job_option_is_builtin_default(enum job_option option, uint64_t value);
+/* Whether a message's field gives the option. A 0 or an empty text counts as absent if that is also
+ * the built-in default. Otherwise `has_bit`, the field's bit in `has`, decides. */
+bool job_option_is_given(enum job_option option, const void *field, bool has_bit);
 
 /* The options of one job, as far as they can contradict each other. */
 struct job_options_given {

@@ -431,7 +431,7 @@ static void op_client(struct buf *out, const struct namer *n, const struct op *o
 static void op_origins(struct buf *out, const char *of, uint32_t options)
 {
     static const char *const keys[] = {
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about) #key,
+#define JOB_OPTION(key, ...) #key,
 #include "proto/model/job_options.def"
     };
     for (uint32_t i = 0; i < JOB_OPTIONS; i++)

@@ -50,7 +50,7 @@ static uint32_t copy_missing_options(struct job_request *to, const struct job_re
 #define COPY_BOTH(KIND, member)   REQUEST_##KIND(to->member = from->member;)
 #define COPY_SUBMIT(KIND, member) /* has no default */
 #define COPY_ALONE(KIND, member)
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, ...)                                            \
     if (missing & JOB_OPTION_BIT(JOB_OPTION_##key)) {                                              \
         COPY_##place(KIND, member)                                                                 \
     }

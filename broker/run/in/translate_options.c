@@ -24,7 +24,7 @@ static const struct {
         0                                                                                          \
     }
 #define IN_SUBMIT(KIND, member) IN_NAME(member)
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, ...)                                            \
     [JOB_OPTION_##key] = IN_##place(KIND, member),
 #include "proto/model/job_options.def"
 };
@@ -86,18 +86,6 @@ static uint64_t option_field_bits(enum job_option option, const struct job_optio
     return job_option_rows[option].kind == JOB_OPTION_IS_BACKOFF ? place->bit * 0xf : place->bit;
 }
 
-/* Whether the option counts as given. A 0 or an empty text counts as absent if that is also the
- * built-in default. */
-static bool is_option_given(enum job_option option, const void *from)
-{
-    const struct job_option_row *row = &job_option_rows[option];
-    if (row->kind == JOB_OPTION_IS_BACKOFF)
-        return true;
-    if (JOB_OPTION_HAS_TEXT(row->kind))
-        return ((const struct slice *)from)->len > 0;
-    return *(const uint64_t *)from || row->unsaid;
-}
-
 static int parse_option(struct translation *r, enum job_option option,
                         const struct option_source *a, struct job_request *ret)
 {
@@ -106,7 +94,7 @@ static int parse_option(struct translation *r, enum job_option option,
     const void *from = (const char *)a->message + place->at;
     void *to = (char *)ret + members[option].at;
     uint64_t bits = members[option].bytes ? option_field_bits(option, place) : 0;
-    if (a->no_default & bits || (a->has & bits && is_option_given(option, from)))
+    if (a->no_default & bits || (a->has & bits && job_option_is_given(option, from, true)))
         ret->said |= JOB_OPTION_BIT(option);
     if (!(a->has & bits))
         return 0;

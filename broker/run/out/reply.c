@@ -212,7 +212,7 @@ static void put_spec(struct map_writer *map, const struct job_view *view)
 #define IF_ALONE     IF_KEPT
 #define IF_BOTH(...)
 #define IF_SUBMIT(...)
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, ...)                                    \
     IF_##place(PUT_##KIND(map, #key, spec->member, unsaid);)
 #include "proto/model/job_options.def"
     put_time(map, "expires_at", spec->expires_ms);
@@ -367,7 +367,7 @@ void reply_defaults(struct buf *out, const struct defaults *d)
     REQUEST_##KIND(PUT_##KIND(&map, key, d->asked.member, UINT64_MAX);)
 #define DEFAULT_SUBMIT(KIND, key, member)
 #define DEFAULT_ALONE(KIND, key, member)
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, ...)                                            \
     if (d->asked.said & JOB_OPTION_BIT(JOB_OPTION_##key)) {                                        \
         DEFAULT_##place(KIND, #key, member)                                                        \
     }

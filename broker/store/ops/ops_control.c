@@ -1,5 +1,6 @@
 /* ops_control.c: lanes, queues, defaults, marks, worker sessions. */
 #include "broker/store/inner.h"
+#include "proto/base/compare.h"
 
 static int drop_marks(struct store *s, uint32_t lane)
 {
@@ -124,10 +125,12 @@ int op_defaults(struct store *s, struct batch *b, struct op *op)
     struct slice key = key_defaults(&k, d->of_kind, d->name);
     if (!d->asked.said)
         return row_drop(s, TABLE_DEFAULTS, key);
-    int error = format_need(s, d->asked.said >> JOB_OPTION_handle_cancelled ? STORE_FORMAT_SAGAS
-                               : d->asked.said >> JOB_OPTION_on_failure     ? STORE_FORMAT_FAILURES
-                               : d->asked.said >> JOB_OPTION_stall          ? STORE_FORMAT_LONG_WORK
-                                                                   : STORE_FORMAT_DEFAULTS);
+    uint64_t needed = STORE_FORMAT_DEFAULTS;
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, format, ...)               \
+    if (d->asked.said & JOB_OPTION_BIT(JOB_OPTION_##key))                                          \
+        needed = max_u64(needed, STORE_FORMAT_##format);
+#include "proto/model/job_options.def"
+    int error = format_need(s, needed);
     if (!error)
         error = row_begin(s, defaults_bound(d), &e);
     if (error)

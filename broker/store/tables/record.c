@@ -445,7 +445,7 @@ size_t defaults_bound(const struct defaults *d)
 void defaults_encode(struct enc *e, const struct defaults *d)
 {
     enc_var(e, d->asked.said);
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, ...)                                            \
     REQUEST_##place(KIND, if (d->asked.said & JOB_OPTION_BIT(JOB_OPTION_##key))                    \
                               enc_var(e, d->asked.member);)
 #include "proto/model/job_options.def"
@@ -457,7 +457,7 @@ bool defaults_decode(struct dec *d, struct slice key, struct defaults *ret)
     uint8_t of = key.len ? key.data[0] : 0;
     *ret = (struct defaults){.of_kind = of == DEFAULTS_OF_KIND, .asked = job_request_empty()};
     ret->asked.said = (uint32_t)dec_upto(d, JOB_OPTION_BIT(JOB_OPTIONS) - 1);
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, ...)                       \
     REQUEST_##place(KIND, if (ret->asked.said & JOB_OPTION_BIT(JOB_OPTION_##key))                  \
                               ret->asked.member = dec_upto(d, most);)
 #include "proto/model/job_options.def"

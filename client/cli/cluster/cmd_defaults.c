@@ -43,9 +43,8 @@ static const struct option_row set_rows[] = {
      offsetof(struct set_values, file), 0, 0},
     {"replace", OPTION_FLAG, NULL, "with --file: remove all defaults that are not in the file",
      offsetof(struct set_values, replace), 0, 0},
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    ROW_##place(KIND, SUBMIT_OPTION_ROW(key, flag, KIND, member, place, unsaid, least, most,       \
-                                        argument, about))
+#define JOB_OPTION(key, flag, KIND, member, place, ...)                                            \
+    ROW_##place(KIND, SUBMIT_OPTION_ROW(key, flag, KIND, member, place, __VA_ARGS__))
 #include "proto/model/job_options.def"
     {0},
 };
@@ -60,7 +59,7 @@ static const struct option_row unset_rows[] = {
      offsetof(struct unset_values, kind), 0, 0},
     {"queue", OPTION_NAME, "QUEUE", "remove defaults from this queue",
      offsetof(struct unset_values, queue), 0, 0},
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
+#define JOB_OPTION(key, flag, KIND, member, place, ...)                                            \
     ROW_##place(KIND,                                                                              \
                 {flag, OPTION_FLAG, NULL, "remove only this default",                              \
                  offsetof(struct unset_values, asked[JOB_OPTION_##key]), 0, 0}, )

@@ -10,12 +10,11 @@
 /* ---- one option ---- */
 
 static const enum entry_field fields[JOB_OPTIONS] = {
-#define FIELD_KEPT(key)   ENTRY_##key
-#define FIELD_BOTH(key)   ENTRY_##key
-#define FIELD_SUBMIT(key) ENTRY_FIELDS
-#define FIELD_ALONE(key)  ENTRY_FIELDS
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    [JOB_OPTION_##key] = FIELD_##place(key),
+#define FIELD_KEPT(key)                                 ENTRY_##key
+#define FIELD_BOTH(key)                                 ENTRY_##key
+#define FIELD_SUBMIT(key)                               ENTRY_FIELDS
+#define FIELD_ALONE(key)                                ENTRY_FIELDS
+#define JOB_OPTION(key, flag, KIND, member, place, ...) [JOB_OPTION_##key] = FIELD_##place(key),
 #include "proto/model/job_options.def"
 };
 

@@ -156,8 +156,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
 #define SHOW_ALONE     SHOW_KEPT
 #define SHOW_BOTH(key)
 #define SHOW_SUBMIT(key)
-#define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    SHOW_##place(key)
+#define JOB_OPTION(key, flag, KIND, member, place, ...) SHOW_##place(key)
 #include "proto/model/job_options.def"
                                         "losses"};
     json_t *job = msgpack_to_jansson(entry);

@@ -24,7 +24,7 @@ static const struct group {
     {CAN_SAGAS, "the handle_cancelled option", " handle_cancelled "},
     {CAN_LIFETIME, "the idempotency_until and retain_for options",
      " idempotency_until retain_for "},
-    {0, NULL,
+    {CAN_NONE, NULL,
      " queue priority delay at max_attempts backoff run_timeout expires_in idempotency_key meta"
      " stall total_timeout traceparent "},
 };
@@ -38,7 +38,7 @@ static const struct group *group_of(enum job_option option)
             return &groups[i];
     fail_msg("job_options.def: this test does not list %s. Never add a row to a released "
              "capability: that release would get the option without knowing it. Add a bit to "
-             "capabilities.def, and list the row under that one. List it under 0 only if older "
+             "capabilities.def, and list the row under that one. List it under NONE only if older "
              "brokers may ignore the option.",
              job_option_rows[option].key);
     return NULL;

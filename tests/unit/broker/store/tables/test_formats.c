@@ -17,10 +17,13 @@ static const char *const spec_rows[] = {
 };
 /* A default needs at least format 3, even for an older option. */
 static const char *const option_rows[] = {
-    [3] = " queue priority delay max_attempts backoff run_timeout expires_in meta ",
-    [4] = " stall total_timeout ",
+    [3] = (" queue priority delay at max_attempts backoff run_timeout expires_in idempotency_key"
+           " meta "),
+    [4] = " stall total_timeout traceparent ",
+    [5] = (" group_key ordered skip_parked unique_key unique_until debounce debounce_max batch"
+           " after run_if expect keep_result "),
     [8] = " on_failure discard_failed ",
-    [10] = " handle_cancelled retain_for ",
+    [10] = " handle_cancelled idempotency_until retain_for ",
     [STORE_FORMAT + 1] = NULL,
 };
 
@@ -75,10 +78,9 @@ static uint64_t format_after_defaults(struct fixture *fx, uint32_t options)
 /* The values are the built-in ones, so the spec alone would not raise the format. */
 static void defaults_need_the_newest_format_of_their_options(void **state)
 {
-#define JOB_OPTION(key, flag, KIND, member, place, ...)                                            \
-    if (strstr("BOTH KEPT", #place))                                                               \
-        check_row("job_options.def", option_rows, #key,                                            \
-                  format_after_defaults(*state, JOB_OPTION_BIT(JOB_OPTION_##key)));
+#define JOB_OPTION(key, ...)                                                                       \
+    check_row("job_options.def", option_rows, #key,                                                \
+              format_after_defaults(*state, JOB_OPTION_BIT(JOB_OPTION_##key)));
 #include "proto/model/job_options.def"
     uint32_t two = JOB_OPTION_BIT(JOB_OPTION_stall) | JOB_OPTION_BIT(JOB_OPTION_on_failure);
     assert_int_equal(format_after_defaults(*state, two), 8);
