@@ -1,8 +1,6 @@
 """Hot backup, restore and --verify, with real processes: under load, killed, damaged, and by
 somebody who names the wrong folder."""
-import os
 import random
-import subprocess
 import threading
 import time
 
@@ -11,7 +9,7 @@ import msgpack
 from lib import wire
 from lib.cluster import ANYWHERE, Case
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import wait_for
 
 
 class Backup(Case):
@@ -21,15 +19,6 @@ class Backup(Case):
         super().setUp()
         self.folder = self.cluster.folder
         self.served, self.taken = [], 0
-
-    def musterd(self, *flags, timeout=60):
-        """Runs it to its end: (status, stdout, stderr)."""
-        settings = {**os.environ, "ASAN_OPTIONS": "exitcode=99"}
-        done = subprocess.run([bin_folder() / "musterd", *map(str, flags)], capture_output=True,
-                              text=True, env=settings, timeout=timeout, check=False,
-                              stdin=subprocess.DEVNULL, cwd=self.folder)
-        self.assertNotIn(done.returncode, (99, -6, -11), done.stderr)
-        return done.returncode, done.stdout, done.stderr
 
     def verified(self, data):
         """The table counts of a directory that is good."""

@@ -1,16 +1,13 @@
 """Wrong settings, data directories that cannot be used, ports that are taken: what is said, and
 with which exit status."""
 import json
-import os
-import pathlib
 import re
 import socket
 import struct
-import subprocess
 
 from lib.cluster import ANYWHERE, READY, Case
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import wait_for
 
 
 def crc32c(data):
@@ -24,14 +21,6 @@ def crc32c(data):
 
 class Start(Case):
     broker_first = False
-
-    def musterd(self, *flags, environment=None, timeout=30):
-        """Runs it to its end: (status, stdout, stderr)."""
-        settings = {**os.environ, "ASAN_OPTIONS": "exitcode=99", **(environment or {})}
-        done = subprocess.run([bin_folder() / "musterd", *map(str, flags)], capture_output=True,
-                              text=True, env=settings, timeout=timeout, check=False,
-                              stdin=subprocess.DEVNULL, cwd=self.cluster.folder)
-        return done.returncode, done.stdout, done.stderr
 
     def refused(self, status, *words, **settings):
         """A broker with these settings does not start, and says why."""

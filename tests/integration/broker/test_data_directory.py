@@ -33,17 +33,11 @@ class DataDirectory(Case):
     def musterd_path(self):
         return bin_folder() / "musterd"
 
-    def musterd(self, *flags, user=None):
-        """Runs musterd to its end, and returns (status, stdout, stderr)."""
-        done = subprocess.run([self.musterd_path(), *map(str, flags)], capture_output=True,
-                              text=True, timeout=60, check=False, user=user,
-                              env={**os.environ, "ASAN_OPTIONS": "exitcode=99"})
-        return done.returncode, done.stdout, done.stderr
-
     def assert_start_refused(self, *words, user=None, **settings):
         """Asserts that the broker refuses to start, and names all `words`. Status 2 keeps a
         supervisor from restarting it."""
-        status, out, err = self.musterd(*self.cluster.broker_command(**settings)[1:], user=user)
+        status, out, err = self.musterd(*self.cluster.broker_command(**settings)[1:],
+                                        program=self.musterd_path(), user=user)
         self.assertEqual((status, out), (2, ""), err)
         for word in words:
             self.assertIn(word, err)
@@ -150,7 +144,8 @@ class Owners(DataDirectory):
                                   data="/root/muster/data")
         os.chown(self.cluster.data, 0, 0)
         self.assertIn("Permission denied",
-                      self.musterd("--verify", "--data", self.cluster.data, user="nobody")[2])
+                      self.musterd("--verify", "--data", self.cluster.data,
+                                   program=self.musterd_path(), user="nobody")[2])
         os.chown(self.cluster.data, NOBODY.pw_uid, NOBODY.pw_gid)
         self.assert_starts_as_nobody()
 

@@ -16,7 +16,7 @@ class Headless(Salvaging):
             [page_bytes] = struct.unpack_from("I", file.read(64), 40)
             for page in pages:
                 os.pwrite(file.fileno(), bytes(page_bytes), page * page_bytes)
-        self.musterd("--salvage")
+        self.run_musterd("--salvage")
         self.cluster.start_broker()
         return page_bytes, (self.cluster.data / "damaged-1/REPORT").read_text()
 

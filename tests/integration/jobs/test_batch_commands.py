@@ -1,12 +1,11 @@
 """Tests batches from the command line, with real workers, and what the broker shows of them."""
 import json
-import subprocess
 
 from lib import wire
 from lib.cluster import Case
 from lib.keys import KeyCase
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import wait_for
 from lib.terminal import run_in_terminal
 
 KINDS = {"user.import": 'read -r user; [ "$user" != 2 ] || [ -e "$GATES/fixed" ] || exit 65; '
@@ -31,8 +30,7 @@ class Commands(Case):
         self.cluster.broker.stop()
         self.cluster.data = self.cluster.folder / "restored"
         for flag in f"--restore={backup}", "--verify":
-            subprocess.run([bin_folder() / "musterd", f"--data={self.cluster.data}", flag],
-                           capture_output=True, check=True, timeout=60)
+            self.run_musterd(flag)
         self.cluster.start_broker(restart_grace="1ms")
 
     def test_results_cannot_control_a_terminal(self):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Deleting queues, by command and over HTTP."""
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import wait_for
 from lib.shards import ShardsCase
 from lib.web_access import TokenCase
 
@@ -44,8 +44,7 @@ class OneBroker(TokenCase):
         self.assertIn(("q", 1), [(row["queue"], row["completed"]) for row in self.json("queues")])
         self.muster("queues", "delete", "new")
         self.cluster.broker.stop()
-        verify = [bin_folder() / "musterd", f"--data={self.cluster.data}", "--verify"]
-        self.assertEqual(self.cluster.start("verify", verify).wait(), 0)
+        self.run_musterd("--verify")
 
     def test_refusals(self):
         self.submit("k", "--batch=b")

@@ -1,11 +1,9 @@
 """What the broker shows of limits and groups: why jobs wait, GROUPS, and jobs by their group."""
-import subprocess
-
 from lib import wire
 from lib.cluster import Case
 from lib.keys import KeyCase
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import wait_for
 
 HOUR = 3600000
 RUN_NOW = 3
@@ -209,9 +207,6 @@ class Shown(Asking, Case):
             return [self.admin.all_jobs(), self.admin.ask("GROUPS", queue="q")[0],
                     self.admin.ask("LIMITS")[0]]
 
-        def musterd(*flags):
-            return subprocess.run([bin_folder() / "musterd", f"--data={self.cluster.data}", *flags],
-                                  text=True, capture_output=True, check=True, timeout=60).stdout
         jobs = self.submit_to_groups("q", "a", "a", "a", ordered=1)
         unique = self.admin.submit("k", queue="u", **key_fields("unique", ["u"]))
         self.set_limit(queue="q", each_group=1, concurrency=2)
@@ -223,8 +218,8 @@ class Shown(Asking, Case):
             self.cluster.broker.stop()
             if flags != ["--compact"]:
                 self.cluster.data = self.cluster.folder / "restored"
-            musterd(*flags)
-            self.assertRegex(musterd("--verify"), "2 ready, 2 scheduled.*\n.*no problems")
+            self.run_musterd(*flags)
+            self.assertRegex(self.run_musterd("--verify"), "2 ready, 2 scheduled.*\n.*no problems")
             self.cluster.start_broker(restart_grace="1ms")
             self.admin = self.cluster.client()
             self.assertEqual(read_broker_state(), before)

@@ -1,11 +1,9 @@
 """Idempotency keys that a client generates for its own retries are kept for 10 minutes, or as long
 as their job."""
 import json
-import subprocess
 import time
 
 from lib.main import main
-from lib.programs import bin_folder
 from lib.wall_clock import Clock
 from lib.web import WebCase
 
@@ -47,8 +45,7 @@ class TemporaryKeys(WebCase):
         self.muster("backup", backup)
         self.cluster.broker.stop()
         for words in (("--restore", backup), ("--verify",)):
-            subprocess.run([bin_folder() / "musterd", *words, "--data", data], check=True,
-                           capture_output=True, timeout=60)
+            self.run_musterd(*words, data=data)
         self.cluster.start_broker(data=data)
 
     def test_how_long_they_last(self):

@@ -136,13 +136,16 @@ class Cluster:
             command.append(f"--broker={self.endpoints['frontend']}")
         return [str(word) for word in [*command, *words]]
 
-    def muster(self, *words, stdin=None, environment=None, timeout=60):
-        """Runs a command and waits for its end."""
-        command = self.placed("muster", self.muster_command(*words))
+    def muster(self, *words, **more):
+        return self.run_command(self.placed("muster", self.muster_command(*words)), **more)
+
+    def run_command(self, words, stdin=None, environment=None, timeout=60, user=None):
+        """Runs one of our programs and waits for its end."""
+        command = [str(word) for word in words]
         settings = {**os.environ, "ASAN_OPTIONS": "exitcode=99", "LSAN_OPTIONS": "exitcode=99",
                     **self.environment, **(environment or {})}
         done = subprocess.run(command, input=stdin, capture_output=True, text=True, env=settings,
-                              timeout=timeout, cwd=self.folder, check=False,
+                              timeout=timeout, cwd=self.folder, check=False, user=user,
                               stdin=subprocess.DEVNULL if stdin is None else None)
         answer = Answer(command, done.returncode, done.stdout, done.stderr)
         if done.returncode in (99, -signal.SIGABRT, -signal.SIGSEGV):
@@ -285,6 +288,19 @@ class Case(unittest.TestCase):
 
     def json(self, *words, **more):
         return self.muster("--json", *words, **more).json()
+
+    def musterd(self, *flags, program=None, **more):
+        """Runs musterd to its end with only these flags, and returns (status, stdout, stderr)."""
+        answer = self.cluster.run_command([program or bin_folder() / "musterd", *flags], **more)
+        return answer.status, answer.out, answer.err
+
+    def run_musterd(self, *flags, status=0, **settings):
+        """Runs a command such as --verify with the version and the settings of the cluster's
+        broker, and returns all that it has printed."""
+        command = self.cluster.placed("musterd", self.cluster.broker_command(**settings))
+        answer = self.cluster.run_command([*command, *flags], timeout=120)
+        self.assertEqual(answer.status, status, repr(answer))
+        return answer.out + answer.err
 
     def paste(self, command):
         """Runs in a shell what a program has told to type."""

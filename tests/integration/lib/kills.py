@@ -2,9 +2,6 @@
 kills, and MUSTER_SEED repeats the random choices of an earlier run."""
 import os
 import random
-import subprocess
-
-from lib.programs import bin_folder
 
 KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
 UNFINISHED = ("ready", "running", "scheduled", "blocked", "parked")
@@ -42,6 +39,4 @@ class Kills:
         and PostgreSQL can write one."""
         backup = self.cluster.folder / name
         self.muster("backup", backup)
-        checked = subprocess.run([bin_folder() / "musterd", "--verify", f"--data={backup}"],
-                                 capture_output=True, text=True, timeout=60, check=False)
-        self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
+        self.run_musterd("--verify", data=backup, store=None)

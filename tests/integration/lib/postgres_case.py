@@ -1,11 +1,10 @@
 """The base classes for tests whose brokers keep their jobs in PostgreSQL."""
 import re
-import subprocess
 import time
 
 from lib.cluster import READY, Case
 from lib.postgres import Postgres, Session
-from lib.programs import NotReady, bin_folder, wait_for
+from lib.programs import NotReady, wait_for
 from lib.web import WebCase
 
 STANDBY = r"^musterd: standby shard=(\d+)$"
@@ -57,12 +56,9 @@ class Shared(Case):
         self.assertIn("was prepared", out, f"status {status}: {err}")
 
     def musterd(self, *flags, store=None):
-        """Runs musterd to its end, and returns (status, stdout, stderr)."""
-        command = [bin_folder() / "musterd", f"--store={store or self.cluster.settings['store']}",
-                   f"--data={self.cluster.folder}/unused", *flags]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False,
-                              stdin=subprocess.DEVNULL)
-        return done.returncode, done.stdout, done.stderr
+        """Adds the test's database to the flags."""
+        return super().musterd(f"--store={store or self.cluster.settings['store']}",
+                               f"--data={self.cluster.folder}/unused", *flags)
 
     def start_standby(self, name="standby", **settings):
         """Starts a standby broker with the same addresses, which it binds only when it takes
@@ -126,11 +122,7 @@ class Moved(Shared):
         return self.postgres.sql(text, self.database)
 
     def restore(self, source, *flags, status=0):
-        command = [bin_folder() / "musterd", f"--restore={source}", f"--data={self.cluster.data}"]
-        done = subprocess.run([*command, *flags], capture_output=True, text=True, timeout=60,
-                              check=False)
-        self.assertEqual(done.returncode, status, done)
-        return done.stdout + done.stderr
+        return self.run_musterd(f"--restore={source}", *flags, status=status, store=None)
 
     def restore_into_database(self, source, **more):
         return self.restore(source, f"--store={self.store}", **more)

@@ -88,9 +88,7 @@ class Stored(Case):
     def run_musterd_of_version(self, version: frozenset[str], *flags: str) -> str:
         """Runs a command such as --verify on the cluster's data, and returns its output."""
         self.cluster.old = version
-        program = self.cluster.start("musterd", [*self.cluster.broker_command(), *flags])
-        self.assertEqual(program.wait(), 0, program.log())
-        return program.out()
+        return self.run_musterd(*flags)
 
     def assert_data_intact(self, version: frozenset[str]) -> None:
         """Asserts that this version's running broker shows all the data, and that the jobs can

@@ -1,22 +1,18 @@
 """Builds a store of 20,000 jobs, damages it, and checks what must hold after every salvage."""
 import collections
 import gc
-import os
 import pathlib
 import re
 import shutil
 import struct
-import subprocess
 import tempfile
 
 from lib import busy_store, wire
 from lib.cluster import Case
 from lib.lmdb_file import PAGE, parse_newer_meta_page
-from lib.programs import bin_folder
 
 BLOCK = 4096  # the block size of the write-ahead log
 ID = "([0-9a-z]{13})"
-SANITIZERS = {"ASAN_OPTIONS": "exitcode=99", "LSAN_OPTIONS": "exitcode=99"}
 BEFORE = busy_store.Contents({}, {}, set(), [])
 FILES = {}
 
@@ -106,13 +102,6 @@ class Salvaging(Case):
             if content is not None:
                 (self.cluster.data / name).write_bytes(content)
 
-    def musterd(self, *flags, status=0):
-        done = subprocess.run([bin_folder() / "musterd", *flags, "--data", self.cluster.data],
-                              capture_output=True, text=True, timeout=120, check=False,
-                              env={**os.environ, **SANITIZERS})
-        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
-        return done.stdout + done.stderr
-
     def assert_original_files_in(self, folder):
         for name, content in self.files.items():
             path = folder / name
@@ -121,13 +110,13 @@ class Salvaging(Case):
     def salvage_and_check(self, **changed):
         """Salvages these files, starts the broker, and checks everything that always holds."""
         self.write_store_files(**changed)
-        self.said = self.musterd("--salvage")
+        self.said = self.run_musterd("--salvage")
         aside = self.cluster.data / "damaged-1"
         self.assert_original_files_in(aside if aside.exists() else self.cluster.data)
         self.assertEqual(aside.exists(), "may run again" in self.said)
         torn = "may be lost: the last commits" if "is incomplete" in self.said else ""
         self.report = Report((aside / "REPORT").read_text() if aside.exists() else torn)
-        self.musterd("--verify")
+        self.run_musterd("--verify")
         # The grace period is long, because its end would change the jobs that may have been
         # running.
         self.cluster.start_broker(restart_grace="1h")

@@ -27,8 +27,8 @@ def mount_image(folder, mib, *mkfs):
     image = folder.with_suffix(".img")
     with open(image, "wb") as out:
         out.truncate(mib * MIB)
-    return bool(shutil.which(mkfs[0])) and run(*mkfs, image) and run("mount", "-o", "loop", image,
-                                                                    folder)
+    return (bool(shutil.which(mkfs[0])) and run(*mkfs, image)
+            and run("mount", "-o", "loop", image, folder))
 
 
 def mount_small(folder, mib=DISK_MIB):
@@ -126,9 +126,7 @@ class Disk(Case):
     def check_good(self):
         """The broker stops well, and every record of its data is good."""
         self.assertEqual(self.cluster.broker.stop(), 0)
-        done = subprocess.run([bin_folder() / "musterd", "--verify", "--data", self.cluster.data],
-                              capture_output=True, text=True, check=False, timeout=60)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.run_musterd("--verify")
 
     def compact(self):
         done = subprocess.run([bin_folder() / "musterd", "--compact", "--data", self.cluster.data],

@@ -74,11 +74,3 @@ class WithSteps(Case):
         self.assertEqual(self.read_steps_in_next_run("asleep"),
                          {"charge": "receipt of asleep", "large": LARGE,
                           "early": True, "approved": True})
-
-    def run_musterd(self, *flags: str, status: int = 0, **settings: Any) -> str:
-        """Runs musterd to its end, and returns all that it has printed."""
-        name = f"musterd-{self.cluster.started}"
-        command = self.cluster.placed("musterd", self.cluster.broker_command(**settings))
-        program = self.cluster.start(name, [*command, *flags])
-        self.assertEqual(program.wait(), status, program.log())
-        return str(program.out() + program.log())

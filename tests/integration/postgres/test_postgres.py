@@ -3,7 +3,6 @@ jobs when that broker is killed or frozen, and when the database goes down."""
 import os
 import random
 import signal
-import subprocess
 import time
 
 from lib import wire
@@ -12,7 +11,7 @@ from lib.kills import choose_seed
 from lib.main import main
 from lib.oracle import Oracle
 from lib.postgres_case import WORK, Shared, wait_for_beats
-from lib.programs import bin_folder, let_time_pass, quiet_time, wait_for
+from lib.programs import let_time_pass, quiet_time, wait_for
 from lib.submitter import Submitter
 
 KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
@@ -149,8 +148,7 @@ class Moving(Shared):
 
         store = self.cluster.settings.pop("store")
         self.cluster.data = self.cluster.folder / "moved"
-        command = [bin_folder() / "musterd", f"--restore={first}", f"--data={self.cluster.data}"]
-        subprocess.run(command, check=True, timeout=60, stdin=subprocess.DEVNULL)
+        self.run_musterd(f"--restore={first}")
         self.cluster.start_broker()
         self.assertEqual({self.show(job)["state"] for job in jobs}, {"scheduled"})
         jobs.append(self.submit("later", "--delay=1h"))

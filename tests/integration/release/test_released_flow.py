@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Tests limits, groups, unique jobs and batches together with the releases that know none of
 them."""
-import subprocess
-
 from lib import wire
 from lib.cluster import Case
 from lib.main import main
@@ -25,11 +23,6 @@ class First(Case):
 
     def make_cluster(self):
         return Mixed(self.commit)
-
-    def musterd(self, *flags):
-        command = self.cluster.placed("musterd", self.cluster.broker_command())
-        return subprocess.run([*command, *flags], text=True,
-                              capture_output=True, timeout=60, check=False)
 
     def test_clients_and_workers(self):
         cluster = self.cluster
@@ -104,14 +97,14 @@ class First(Case):
         jobs = [self.submit("k", "--queue=q", "--delay=1h"), self.submit("k")]
         cluster.broker.stop()
         cluster.old = ()
-        self.assertIn("no problems", self.musterd("--verify").stdout)
+        self.assertIn("no problems", self.run_musterd("--verify"))
         cluster.start_broker()
         for words in (*QUESTIONS, ["limit", "unset", "--queue=q"]):
             cluster.muster(*words)
         jobs.append(self.submit("k"))
         cluster.broker.stop()
         cluster.old = ("musterd",)
-        self.assertIn("no problems", self.musterd("--verify").stdout)
+        self.assertIn("no problems", self.run_musterd("--verify"))
         cluster.start_broker()
         self.assertEqual([job["id"] for job in self.json("list")], jobs)
         cluster.broker.stop()
@@ -123,11 +116,9 @@ class First(Case):
         self.muster(*words)
         self.cluster.broker.stop()
         self.cluster.old = ("musterd",)
-        refused = self.musterd()
-        self.assertEqual(refused.returncode, 3, refused)
-        self.assertRegex(refused.stderr, r"newer version.*format 5")
+        self.assertRegex(self.run_musterd(status=3), r"newer version.*format 5")
         self.cluster.old = ()
-        self.assertIn("no problems", self.musterd("--verify").stdout)
+        self.assertIn("no problems", self.run_musterd("--verify"))
 
 
 class Second(First):

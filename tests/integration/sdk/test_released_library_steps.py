@@ -188,10 +188,6 @@ class Asleep(WithRelease):
         self.cluster.broker.kill()
         self.cluster.old = frozenset()
 
-    def run_musterd(self, flag: str) -> None:
-        program = self.cluster.start("musterd", [*self.cluster.broker_command(), flag])
-        self.assertEqual(program.wait(), 0, program.log())
-
     def finish_jobs(self) -> None:
         self.cluster.start_broker()
         self.start_web(*self.flags)

@@ -1,11 +1,10 @@
 """What an application needs to treat a key as its job's name: idempotency_until and retain_for, a
 cancel that spares running jobs, the pause of a new queue, and a token that manages its queues."""
 import signal
-import subprocess
 
 from lib import lifetime
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import wait_for
 from lib.web import WebCase
 from lib.web_access import TokenCase
 
@@ -26,8 +25,7 @@ class Copies(WebCase):
         for data, flag in ((restored, f"--restore={cluster.folder / 'backup'}"),
                            (cluster.data, "--salvage")):
             for one in flag, "--verify":
-                subprocess.run([bin_folder() / "musterd", f"--data={data}", one], check=True,
-                               capture_output=True)
+                self.run_musterd(one, data=data)
             cluster.start_broker(data=data)
             self.assertEqual(self.submit("other", *tied), job)
             self.assertEqual(self.show(job)["retain_for"], "1h")
