@@ -9,23 +9,24 @@ import time
 
 from lib import wire
 from lib.cluster import Case
-from lib.feed import Throttle, View
+from lib.feed import View
 from lib.main import main
 from lib.programs import wait_for
+from lib.relay import Link
 
 QUEUES = [f"q{number:03}" for number in range(300)]
 
-
 KEEP = {"keep": 'exec sh "$HANDLERS/gate.sh" gate'}
+SMALL_BUFFER = 4096  # bytes, so that a stalled link takes few events from the broker
 
 
 @contextlib.contextmanager
 def held(throttle, monitor):
     """The monitor is stopped meanwhile, so however long that takes, it notices no silence."""
     monitor.signal(signal.SIGSTOP)
-    throttle.hold()
+    throttle.down.stall()
     yield
-    throttle.go()
+    throttle.resume()
     monitor.signal(signal.SIGCONT)
 
 
@@ -99,9 +100,10 @@ class FeedGaps(Case):
         return program
 
     def throttled(self, *words, **more):
-        throttle = Throttle(self.cluster.endpoints["feed"])
+        throttle = Link(buffer_bytes=SMALL_BUFFER)
         self.addCleanup(throttle.close)
-        return self.monitor(*words, feed=throttle.endpoint, **more), throttle
+        feed = throttle.to(self.cluster.endpoints["feed"])
+        return self.monitor(*words, feed=feed, **more), throttle
 
     def view(self, program):
         return View(program.out())
@@ -182,9 +184,10 @@ class FeedGaps(Case):
         self.assertNotIn('"job.submitted.tail"', monitor.out(), "an event came")
 
     def test_text(self):
-        throttle = Throttle(self.cluster.endpoints["feed"])
+        throttle = Link(buffer_bytes=SMALL_BUFFER)
         self.addCleanup(throttle.close)
-        monitor = self.cluster.start_muster("text", "monitor", f"--feed={throttle.endpoint}")
+        feed = throttle.to(self.cluster.endpoints["feed"])
+        monitor = self.cluster.start_muster("text", "monitor", f"--feed={feed}")
         wait_for(lambda: "0 queues" in monitor.out(), "the snapshot")
         with held(throttle, monitor):
             Load(self.cluster).submit(5000, jobs_a_frame=20)

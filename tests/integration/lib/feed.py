@@ -1,8 +1,6 @@
-"""What subscribers can tell from the feed, and a feed connection that can be stalled."""
+"""What subscribers can tell from the feed."""
 import itertools
 import json
-import socket
-import threading
 
 import msgpack
 import zmq
@@ -95,89 +93,3 @@ class Subscriber:
 
     def close(self):
         self.socket.close()
-
-
-def _end(connection):
-    try:
-        connection.shutdown(socket.SHUT_RDWR)
-    except OSError:
-        pass  # it has exited
-    connection.close()
-
-
-class Throttle:
-    """A proxy between the feed and one subscriber. hold() stops reading from the broker, and very
-    little fits into the buffers; cut() breaks the connection until mend()."""
-
-    SMALL = 4096
-
-    def __init__(self, feed):
-        host, port = feed.removeprefix("tcp://").rsplit(":", 1)
-        self.feed = (host, int(port))
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.endpoint = f"tcp://127.0.0.1:{self.listener.getsockname()[1]}"
-        self.flows = threading.Event()
-        self.flows.set()
-        self.is_cut = False
-        self.open = []
-        self.threads = [threading.Thread(target=self._accept, daemon=True)]
-        self.threads[0].start()
-
-    def hold(self):
-        self.flows.clear()
-
-    def go(self):
-        self.flows.set()
-
-    def cut(self):
-        """Like a broken network: both sides see the connection end."""
-        self.is_cut = True
-        pairs, self.open = self.open, []
-        for one in pairs:
-            _end(one)
-
-    def mend(self):
-        self.is_cut = False
-
-    def close(self):
-        self.listener.close()
-        self.cut()
-        self.go()
-
-    def _accept(self):
-        while True:
-            try:
-                near, _ = self.listener.accept()
-            except OSError:
-                return
-            if self.is_cut:
-                near.close()
-                continue
-            far = socket.socket()
-            far.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, self.SMALL)
-            try:
-                far.connect(self.feed)
-            except OSError:
-                near.close()
-                far.close()
-                continue
-            self.open += [near, far]
-            for source, to, held in ((near, far, None), (far, near, self.flows)):
-                threading.Thread(target=self._pump, args=(source, to, held), daemon=True).start()
-
-    @staticmethod
-    def _pump(source, to, flows):
-        try:
-            while True:
-                if flows:
-                    flows.wait()
-                data = source.recv(65536)
-                if flows:
-                    flows.wait()
-                if not data:
-                    break
-                to.sendall(data)
-        except OSError:
-            pass
-        _end(source)
-        _end(to)

@@ -1,10 +1,11 @@
-"""Proxies that imitate what may lie between two programs: a firewall, a proxy that terminates TLS,
-or a slow network."""
+"""A TCP proxy that imitates what may lie between two programs: a slow or broken network, a
+firewall, a load balancer, or a proxy that terminates TLS."""
 import contextlib
 import math
 import queue
 import select
 import socket
+import ssl
 import threading
 import time
 from collections.abc import Callable
@@ -17,66 +18,7 @@ CHUNK_SECONDS = 0.01  # how long one connection may occupy a link
 CHUNKS_IN_FLIGHT = 256  # per connection and direction
 CATCH_UP_SECONDS = 0.05  # A link makes up for this much time if its threads wake up late.
 
-
-class Relay:
-    """Forwards connections from a free TCP port to a unix socket. With `tls`, an ssl.SSLContext,
-    the relay encrypts as some managed databases do: in full records of 16 KiB."""
-
-    def __init__(self, path, tls=None):
-        self.path, self.tls = path, tls
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        self.pairs, self.forgotten = [], []
-        threading.Thread(target=self.accept_clients, daemon=True).start()
-
-    def address_of(self, database):
-        return (f"postgresql://muster@127.0.0.1:{self.port}/{database}?gssencmode=disable"
-                f"&sslmode={'require' if self.tls else 'disable'}")
-
-    def accept_clients(self):
-        with contextlib.suppress(OSError):
-            while True:
-                client = self.listener.accept()[0]
-                threading.Thread(target=self.relay_client, args=(client,), daemon=True).start()
-
-    def relay_client(self, client):
-        server = socket.socket(socket.AF_UNIX)
-        with contextlib.suppress(OSError, ValueError):
-            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            server.connect(self.path)
-            if self.tls:
-                client.recv(8)  # SSLRequest
-                client.sendall(b"S")
-                client = self.tls.wrap_socket(client, server_side=True)
-            self.pairs.append((client, server))
-            while self.forward_chunk(client, server):
-                pass
-        client.close()
-        if (client, server) not in self.forgotten:
-            server.close()
-
-    def forward_chunk(self, client, server):
-        source = select.select([client, server], [], [])[0][0]
-        data = more = source.recv(1 << 20)
-        while self.tls and more and source is server and select.select([server], [], [], 0.005)[0]:
-            more = server.recv(1 << 20)
-            data += more
-        (client if source is server else server).sendall(data)
-        return data
-
-    def drop_client_sides(self):
-        """Closes the clients' side of all connections and leaves the server's side open, like a
-        firewall that has dropped its state."""
-        self.forgotten = list(self.pairs)
-        for client, _ in self.forgotten:
-            with contextlib.suppress(OSError):
-                client.shutdown(socket.SHUT_RDWR)
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-        for _, server in self.forgotten:
-            server.close()
+Target = tuple[str, int] | str  # a host and a port, or the path of a unix socket
 
 
 class Direction:
@@ -135,12 +77,18 @@ class Link:
     `up` is the direction from the side that connects, and `down` is the way back. `round_trip` is
     in seconds. `connections` counts those that have reached their target."""
 
-    def __init__(self, mbit: float = math.inf, round_trip: float = 0) -> None:
+    def __init__(self, mbit: float = math.inf, round_trip: float = 0,
+                 buffer_bytes: int = BUFFER_BYTES) -> None:
         self.up = Direction(mbit)
         self.down = Direction(mbit)
         self.round_trip = round_trip
         self.connections = 0
+        self._buffer_bytes = buffer_bytes
         self._sockets: list[socket.socket] = []
+        self._pairs: list[tuple[socket.socket, socket.socket]] = []  # near and far
+        self._new_target: Target | None = None
+        self._ending: set[socket.socket] = set()
+        self._is_cut = False
         self._hang_at: tuple[bytes, slice] | None = None
         self._hung: set[socket.socket] = set()
         self._closed = False
@@ -170,6 +118,30 @@ class Link:
     def drop_hung_connection(self) -> None:
         shut_down(*self._hung)
 
+    def drop_client_sides(self) -> None:
+        """Closes the near side of all connections and leaves the far side open, like a firewall
+        that has dropped its state."""
+        with self._lock:
+            self._hung.update(*self._pairs)
+            shut_down(*(near for near, _ in self._pairs))
+
+    def cut(self) -> None:
+        """Ends all connections on both sides, and new ones too until mend()."""
+        with self._lock:
+            self._is_cut = True
+            for pair in self._pairs:
+                shut_down(*pair)
+
+    def mend(self) -> None:
+        self._is_cut = False
+
+    def redirect(self, host: str, port: int) -> None:
+        """Sends new connections there. Each older one ends after its next chunk, which can
+        leave a request without its answer."""
+        with self._lock:
+            self._new_target = host, port
+            self._ending.update(*self._pairs)
+
     def set_rate(self, mbit: float) -> None:
         self.up.mbit = self.down.mbit = mbit
 
@@ -191,7 +163,7 @@ class Link:
 
     def _adopt(self, end: socket.socket) -> socket.socket:
         """Configures a socket, and lets close() wake the threads that use it."""
-        end.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, BUFFER_BYTES)
+        end.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, self._buffer_bytes)
         if end.family != socket.AF_UNIX:
             end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         with self._lock:
@@ -200,29 +172,36 @@ class Link:
                 shut_down(end)
         return end
 
-    def _accept(self, listener: socket.socket, target: tuple[str, int] | str) -> None:
+    def _accept(self, listener: socket.socket, target: Target) -> None:
         with listener, contextlib.suppress(OSError):
             while True:
                 start_thread(self._connect, self._adopt(listener.accept()[0]), target)
 
-    def _connect(self, near: socket.socket, target: tuple[str, int] | str) -> None:
+    def _connect(self, near: socket.socket, target: Target) -> None:
         self.up.wait_while_stalled()
+        target = self._new_target or target
         family = socket.AF_UNIX if isinstance(target, str) else socket.AF_INET
         with near, self._adopt(socket.socket(family)) as far:
-            if self._closed or far.connect_ex(target):
+            if self._closed or self._is_cut or far.connect_ex(target):
                 return
             with self._lock:
+                if self._is_cut or self._new_target not in (None, target):  # meanwhile
+                    return
                 self.connections += 1
-            way_back = start_thread(self._carry, self.down, far, near)
-            self._carry(self.up, near, far)
-            way_back.join()
+                self._pairs.append((near, far))
+            self._forward(near, far)
+
+    def _forward(self, near: socket.socket, far: socket.socket) -> None:
+        way_back = start_thread(self._carry, self.down, far, near)
+        self._carry(self.up, near, far)
+        way_back.join()
 
     def _carry(self, direction: Direction, source: socket.socket, sink: socket.socket) -> None:
         """Forwards what the source sends. When the source closes, so does the whole connection."""
         chunks: queue.Queue = queue.Queue(CHUNKS_IN_FLIGHT)
         delivery = start_thread(self._deliver, direction, chunks, sink)
         with contextlib.suppress(OSError):
-            while chunk := direction.transmit(source):
+            while source not in self._ending and (chunk := direction.transmit(source)):
                 if chunk := self._cut_if_hung(chunk, source, sink):
                     chunks.put((time.monotonic() + self.round_trip / 2, chunk))
         chunks.put((time.monotonic() + self.round_trip / 2, b""))
@@ -251,6 +230,34 @@ class Link:
                 return
             with contextlib.suppress(OSError):  # The other direction passes on the sink's close.
                 sink.sendall(chunk)
+
+
+class TlsLink(Link):
+    """Terminates PostgreSQL's TLS as some managed databases do: in full records of 16 KiB. It is
+    never slow, because a TLS connection allows only one thread."""
+
+    def __init__(self, context: ssl.SSLContext) -> None:
+        super().__init__()
+        self._context = context
+
+    def _forward(self, near: socket.socket, far: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            near.recv(8)  # SSLRequest
+            near.sendall(b"S")
+            with self._context.wrap_socket(near.dup(), server_side=True) as client:
+                while self._forward_chunk(client, far):
+                    pass
+        if near in self._hung:
+            self._carry(self.down, far, near)
+
+    def _forward_chunk(self, client: socket.socket, server: socket.socket) -> bytes:
+        source = select.select([client, server], [], [])[0][0]
+        data = more = source.recv(1 << 20)
+        while more and source is server and select.select([server], [], [], 0.005)[0]:
+            more = server.recv(1 << 20)
+            data += more
+        (client if source is server else server).sendall(data)
+        return data
 
 
 def start_thread(function: Callable[..., None], *args: object) -> threading.Thread:

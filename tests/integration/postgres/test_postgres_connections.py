@@ -15,7 +15,7 @@ from lib.main import main
 from lib.postgres import Pooler, Postgres, Session
 from lib.postgres_case import Shared, make_replication_synchronous
 from lib.programs import bin_folder, wait_for
-from lib.relay import Relay
+from lib.relay import Link, TlsLink
 
 needs_pooler = unittest.skipUnless(os.path.exists(Pooler.program), "there is no pgbouncer")
 
@@ -24,6 +24,11 @@ class Connected(Shared):
     def close_at_cleanup(self, thing):
         self.addCleanup(thing.close)
         return thing
+
+    def address_over(self, link, server, sslmode):
+        port = self.close_at_cleanup(link).to_unix_socket(server.socket, "127.0.0.1")
+        return (f"postgresql://muster@127.0.0.1:{port}/{self.database}?gssencmode=disable"
+                f"&sslmode={sslmode}")
 
     def sql(self, text):
         return self.postgres.sql(text, self.database)
@@ -66,10 +71,10 @@ class Between(Connected):
     @needs_pooler
     def test_a_pooler_keeps_the_session_with_the_lock(self):
         pooler = self.close_at_cleanup(Pooler(self.postgres, pool_mode="session"))
-        relay = self.close_at_cleanup(Relay(pooler.socket))
-        broker = self.cluster.start_broker(store=relay.address_of(self.database))
+        link = Link()
+        broker = self.cluster.start_broker(store=self.address_over(link, pooler, "disable"))
         self.submit("before")
-        relay.drop_client_sides()
+        link.drop_client_sides()
         self.submit("after", "--timeout=20s")
         self.assertTrue(broker.alive())
 
@@ -93,9 +98,8 @@ class Between(Connected):
                         "-keyout", key, "-out", certificate], check=True, capture_output=True)
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(certificate, key)
-        relay = self.close_at_cleanup(Relay(self.postgres.socket, tls))
         first = self.cluster.start_broker()
-        second = self.start_standby(store=relay.address_of(self.database))
+        second = self.start_standby(store=self.address_over(TlsLink(tls), self.postgres, "require"))
         second.signal(signal.SIGSTOP)  # Afterwards, the standby reads several commits at once.
         jobs = [self.submit("large", json.dumps("x" * 9500)) for _ in range(3)]
         second.signal(signal.SIGCONT)
@@ -112,8 +116,9 @@ class SystemRoots(Connected):
         self.stranger, self.trusted = map(self.make_certificate, ("stranger", "trusted"))
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(self.trusted, f"{self.trusted}.key")
-        self.relay = self.close_at_cleanup(Relay(self.postgres.socket, tls))
-        self.url = (f"postgresql://muster@localhost:{self.relay.port}/{self.database}"
+        self.link = self.close_at_cleanup(TlsLink(tls))
+        self.port = self.link.to_unix_socket(self.postgres.socket, "127.0.0.1")
+        self.url = (f"postgresql://muster@localhost:{self.port}/{self.database}"
                     "?hostaddr=127.0.0.1&gssencmode=disable")
         self.system = f"{self.url}&sslrootcert=system"
         services = self.cluster.folder / "services"
@@ -135,7 +140,7 @@ class SystemRoots(Connected):
         return err
 
     def test_each_spelling_verifies_the_authority_and_the_host(self):
-        pairs = (f"host=localhost hostaddr=127.0.0.1 port={self.relay.port} user=muster "
+        pairs = (f"host=localhost hostaddr=127.0.0.1 port={self.port} user=muster "
                  f"dbname={self.database} gssencmode=disable sslrootcert = 'system'")
         for store, env in ((self.system, {}), (pairs, {}), (f"{self.url}&service=system", {}),
                            (f"{self.system}&sslmode=verify-full", {"PGSSLMODE": "disable"}),
@@ -151,7 +156,7 @@ class SystemRoots(Connected):
         for mode in "disable", "allow", "prefer", "require", "verify-ca":
             self.assertIn("verify-full", self.error_of(f"{self.system}&sslmode={mode}"))
             self.assertIn("verify-full", self.error_of(self.system, PGSSLMODE=mode))
-        self.assertEqual(self.relay.pairs, [])
+        self.assertEqual(self.link.connections, 0)
 
     def test_a_missing_file_is_refused(self):
         self.assertIn("certificate", self.error_of(self.system, SSL_CERT_FILE="/nonexistent"))
@@ -163,7 +168,7 @@ class SystemRoots(Connected):
 
     def test_a_broker_serves_and_reconnects(self):
         self.cluster.start_broker(store=f"{self.system}&sslmode=verify-full")
-        self.relay.drop_client_sides()
+        self.link.drop_client_sides()
         self.submit("after", "--timeout=20s")
         self.sql("SELECT muster.submit('sql')")
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "0", "an empty inbox")

@@ -2,18 +2,14 @@
 
 MUSTER_DEPLOYS is their number, and MUSTER_DEPLOY_JOB_S how long the job takes that each one drains.
 """
-import contextlib
 import os
-import select
-import socket
-import socketserver
 import sys
-import threading
 
 from lib.cluster import ADDRESS
 from lib.deploy import DeployCase
 from lib.main import main
 from lib.programs import wait_for
+from lib.relay import Link
 from lib.sdk import TOP
 
 DEPLOYS = int(os.environ.get("MUSTER_DEPLOYS") or 2)
@@ -50,33 +46,16 @@ while muster.spool_status().files:
 '''
 
 
-class Forward(socketserver.BaseRequestHandler):
-    """Forwards a connection to the server's `target`, and cuts it when that has changed."""
-
-    def handle(self):
-        port = self.server.target
-        with contextlib.suppress(OSError), socket.create_connection((ADDRESS, port)) as backend:
-            other = {self.request: backend, backend: self.request}
-            while self.server.target == port:
-                source = select.select(list(other), [], [])[0][0]
-                if not (data := source.recv(1 << 16)):
-                    return
-                other[source].sendall(data)
-
-
 class Deploys(DeployCase):
     def setUp(self):
         super().setUp()
         self.save_file("jobs.py", JOBS)
         self.save_file("ran", "")
-        self.proxy = socketserver.ThreadingTCPServer((ADDRESS, 0), Forward)
-        self.proxy.daemon_threads = True
-        threading.Thread(target=self.proxy.serve_forever, args=[0.05], daemon=True).start()
-        self.addCleanup(self.proxy.server_close)
-        self.addCleanup(self.proxy.shutdown)
+        self.proxy = Link()
+        self.addCleanup(self.proxy.close)
         self.cluster.environment.update(
             PYTHONPATH=str(TOP / "client/sdk/python"), MUSTER_SPOOL=str(self.folder / "spool"),
-            MUSTER_URL=f"http://{ADDRESS}:{self.proxy.server_address[1]}")
+            MUSTER_URL=self.proxy.to(f"tcp://{ADDRESS}:0").replace("tcp:", "http:"))
 
     def ran(self):
         return (self.folder / "ran").read_text().split()
@@ -89,7 +68,7 @@ class Deploys(DeployCase):
                       Authorization=f"Bearer {self.token}")
         wait_for(lambda: f"begin-{number}" in self.ran(), old.log)
         new = self.launch_until_healthy(*HANDLERS)
-        self.proxy.target = new.port
+        self.proxy.redirect(ADDRESS, new.port)
         wait_for_submit("spooled")
         old.process.terminate()
         self.wait_printed(old, "running jobs? to finish")
@@ -100,7 +79,7 @@ class Deploys(DeployCase):
 
     def check_deploys(self):
         up = self.wait_ready(self.launch(*HANDLERS))
-        self.proxy.target = up.port
+        self.proxy.redirect(ADDRESS, up.port)
         application = self.cluster.start("application", [*PYTHON, "-c", APPLICATION],
                                          {"MUSTER_API_TOKEN": self.token})
         for number in range(DEPLOYS):
