@@ -8,7 +8,8 @@ from collections.abc import Callable
 
 import disk
 from broker import DATA, Killed
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, build_release
+from lib.released import (FIFTH, FIRST, FOURTH, RELEASES, SECOND, SIXTH, THIRD, build_release,
+                          releases_since)
 from promises import Broken, Promise
 from session import Session
 from workload import TOP_LEVEL, Workload
@@ -18,8 +19,9 @@ MARK_BYTES = 16  # so many random bytes identify a value
 # For each scenario, a release and the format that it leaves.
 UPGRADES = {"upgrade-2": (FIRST, 2), "upgrade-3": (SECOND, 3), "upgrade-4": (SECOND, 4),
             "upgrade-5": (THIRD, 5), "upgrade-6": (THIRD, 6), "upgrade-9": (FOURTH, 9),
-            "upgrade-10": (FIFTH, 10), "upgrade-10-sixth": (SIXTH, 10),
-            "upgrade-10-seventh": (SEVENTH, 10)}
+            "upgrade-10": (FIFTH, 10),
+            **{f"upgrade-10-{ordinal}": (commit, 10) for ordinal, commit in RELEASES.items()
+               if commit in releases_since(SIXTH)}}
 
 
 def run_broker_with_workload(session: Session, steps: int) -> None:

@@ -10,8 +10,7 @@ from lib.cluster import Case
 from lib.key_args import (CONFLICT, DUPLICATE, NEW, OTHER_JSON, SAME_JSON,
                           keyed_arg_pairs_with_outcomes)
 from lib.main import main
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, SEVENTH, SIXTH, THIRD
-from lib.released import Mixed, skip_unless_selected
+from lib.released import FIRST, Mixed, releases_since, skip_unless_selected
 from lib.web import WebCase
 
 
@@ -121,7 +120,7 @@ class Releases(Case):
 
     def test_keys_match_after_an_upgrade_and_a_downgrade(self):
         args, other = {"to": "Ada", "order": 7.0}, {"to": "Ada", "order": 8}
-        for commit in (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH):
+        for commit in releases_since(FIRST):
             for writer, reader in ((commit, None), (None, commit)):
                 with self.subTest(writer=writer, reader=reader):
                     skip_unless_selected(commit)

@@ -19,14 +19,19 @@ from lib.main import SKIPPED
 from lib.programs import bin_folder
 from lib.sdk import prepare_subject_or_skip
 
-FIRST = "5a34b7d"
-SECOND = "baa2499"  # the first with PostgreSQL and muster web
-THIRD = "a71977c"  # the first with data.wal, muster alerts and the three libraries
-FOURTH = "3d2612d"  # 0.2.0, the first with steps and signals
-FIFTH = "322c9a1"  # 0.3.0, the first with the spool, and with Sidekiq, Celery and BullMQ jobs
-SIXTH = "a65423a"  # 0.4.0, the first with jobs of 4 MiB by default, and with max-silence
-SEVENTH = "ba36498"  # 0.5.0, the first with muster-from-bullmq
-NEWEST = SEVENTH
+# Oldest first. A new release needs only its line here, which tests/CMakeLists.txt reads too.
+RELEASES = {
+    "first": "5a34b7d",
+    "second": "baa2499",  # the first with PostgreSQL and muster web
+    "third": "a71977c",  # the first with data.wal, muster alerts and the three libraries
+    "fourth": "3d2612d",  # 0.2.0, the first with steps and signals
+    "fifth": "322c9a1",  # 0.3.0, the first with the spool, and with Sidekiq, Celery and BullMQ jobs
+    "sixth": "a65423a",  # 0.4.0, the first with jobs of 4 MiB by default, and with max-silence
+    "seventh": "ba36498",  # 0.5.0, the first with muster-from-bullmq
+}
+# Tests name a release where behaviour has changed, and repeat their cases for the later ones.
+FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, *_ = RELEASES.values()
+*_, NEWEST = RELEASES.values()
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 # What a release's tests of the libraries need of its source, apart from the libraries.
@@ -53,6 +58,44 @@ do
     pkg-config --silence-errors --modversion $name || echo missing
 done
 """
+
+
+def releases_since(commit):
+    """Returns the commits of this release and all later ones."""
+    commits = list(RELEASES.values())
+    return commits[commits.index(commit):]
+
+
+def repeat_for_later_releases(name):
+    """Decorates a test class, and adds a subclass to its file for each release after its `commit`.
+    In `name`, {} stands for the release's ordinal."""
+    def decorate(case):
+        for ordinal, commit in RELEASES.items():
+            if commit in releases_since(case.commit)[1:]:
+                later = type(name.format(ordinal.title()), (case,),
+                             {"commit": commit, "__module__": case.__module__})
+                setattr(sys.modules[case.__module__], later.__name__, later)
+        return case
+    return decorate
+
+
+class for_releases_since:
+    """Decorates a method that takes a commit, and adds a test that calls it for this release and
+    each later one. In `name`, {} stands for the release's ordinal."""
+
+    def __init__(self, commit, name):
+        self.commits, self.name = releases_since(commit), name
+
+    def __call__(self, check):
+        self.check = check
+        return self
+
+    def __set_name__(self, case, attribute):
+        setattr(case, attribute, self.check)
+        for ordinal, commit in RELEASES.items():
+            if commit in self.commits:
+                setattr(case, self.name.format(ordinal),
+                        lambda test, commit=commit: self.check(test, commit))
 
 
 def run_checked(*command, **more):
@@ -172,7 +215,7 @@ class Mixed(Cluster):
 
 if __name__ == "__main__":
     try:
-        build_release(globals()[sys.argv[1]])
+        build_release(RELEASES[sys.argv[1].lower()])
     except unittest.SkipTest as reason:
         print(f"skipped: {reason}")
         sys.exit(SKIPPED)

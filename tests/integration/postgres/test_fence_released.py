@@ -1,10 +1,11 @@
 """A pair with one released broker may change its leader without need, but it loses no acknowledged
 job and starts none twice."""
 from lib.cluster import READY
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.released import FIFTH, Mixed, repeat_for_later_releases
 from lib.stalls import SILENCE_S, StallCase, main_side_by_side, stalled
 
 
+@repeat_for_later_releases("StandbyOf{}")
 class ReleasedStandby(StallCase):
     commit = FIFTH
     released = "second"
@@ -39,24 +40,9 @@ class ReleasedStandby(StallCase):
         self.assert_each_job_ran_once()
 
 
+@repeat_for_later_releases("ActiveBrokerOf{}")
 class ReleasedActiveBroker(ReleasedStandby):
     released = "first"
-
-
-class StandbyOfSixth(ReleasedStandby):
-    commit = SIXTH
-
-
-class StandbyOfSeventh(ReleasedStandby):
-    commit = SEVENTH
-
-
-class ActiveBrokerOfSixth(ReleasedActiveBroker):
-    commit = SIXTH
-
-
-class ActiveBrokerOfSeventh(ReleasedActiveBroker):
-    commit = SEVENTH
 
 
 if __name__ == "__main__":

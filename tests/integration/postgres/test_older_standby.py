@@ -3,7 +3,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres_case import Shared
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
+from lib.released import FIFTH, FOURTH, THIRD, Mixed, for_releases_since
 
 FORMAT_5 = "limit", "set", "--queue=mail", "--concurrency=1"
 FORMAT_7 = "limit", "set", "--queue=mail", "--max-waiting=1000"
@@ -79,14 +79,9 @@ class OlderStandby(Shared):
     def test_the_fourth_release_takes_over_a_format_that_it_knows(self) -> None:
         self.assert_takes_over(FOURTH, FORMAT_8)
 
-    def test_the_fifth_release_takes_over_a_format_that_it_knows(self) -> None:
-        self.assert_takes_over(FIFTH, FORMAT_10)
-
-    def test_the_sixth_release_takes_over_a_format_that_it_knows(self) -> None:
-        self.assert_takes_over(SIXTH, FORMAT_10)
-
-    def test_the_seventh_release_takes_over_a_format_that_it_knows(self) -> None:
-        self.assert_takes_over(SEVENTH, FORMAT_10)
+    @for_releases_since(FIFTH, "test_the_{}_release_takes_over_a_format_that_it_knows")
+    def check_takes_over_format_10(self, commit: str) -> None:
+        self.assert_takes_over(commit, FORMAT_10)
 
     def test_the_current_version_passes_the_fence_of_format_10(self) -> None:
         self.cluster.start_broker()

@@ -8,7 +8,7 @@ from lib.keys import Keys
 from lib.main import main
 from lib.postgres_case import Shared
 from lib.programs import let_time_pass, wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed, for_releases_since
 
 DIFFER = "standby_keys_differ"
 
@@ -97,12 +97,9 @@ class PairKeys(Shared):
         let_time_pass(5, "a difference would have been reported by now")
         self.assertEqual(self.warnings(), [])
 
-    def test_the_keys_of_a_standby_of_the_sixth_release_are_compared(self):
-        self.cluster.commit, self.cluster.old = SIXTH, frozenset(["standby"])
-        self.test_a_key_is_revoked_on_one_broker_and_then_on_both()
-
-    def test_the_keys_of_a_standby_of_the_seventh_release_are_compared(self):
-        self.cluster.commit, self.cluster.old = SEVENTH, frozenset(["standby"])
+    @for_releases_since(SIXTH, "test_the_keys_of_a_standby_of_the_{}_release_are_compared")
+    def check_keys_are_compared(self, commit):
+        self.cluster.commit, self.cluster.old = commit, frozenset(["standby"])
         self.test_a_key_is_revoked_on_one_broker_and_then_on_both()
 
 

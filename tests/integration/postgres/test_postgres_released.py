@@ -6,7 +6,8 @@ from lib.main import main
 from lib.postgres import BINARIES
 from lib.postgres_case import FromSql
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, skip_unless_selected
+from lib.released import (FIFTH, FOURTH, SIXTH, THIRD, repeat_for_later_releases,
+                          skip_unless_selected)
 from lib.released_data import COMMANDS_OF_SIXTH, NEW, OLD, Stored
 
 
@@ -105,15 +106,12 @@ class UpgradeFromFifth(Upgrade):
         self.assertEqual((job["handle_cancelled"], job["retain_for"]), (True, "9h"))
 
 
+@repeat_for_later_releases("UpgradeFrom{}")
 class UpgradeFromSixth(UpgradeFromFifth):
     commit, more_commands = SIXTH, COMMANDS_OF_SIXTH
 
     def test_a_migration_while_a_broker_serves(self) -> None:
         self.check_migration_while_serving()
-
-
-class UpgradeFromSeventh(UpgradeFromSixth):
-    commit = SEVENTH
 
 
 if __name__ == "__main__":

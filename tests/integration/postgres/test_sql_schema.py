@@ -9,10 +9,9 @@ from lib.main import main
 from lib.postgres import BINARIES
 from lib.postgres_case import STANDBY, FromSql
 from lib.programs import bin_folder, wait_for
-from lib.released import FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, build_release
+from lib.released import RELEASES, SECOND, SIXTH, build_release, for_releases_since, releases_since
 from lib.wire import SOURCE
 
-RELEASES = SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH
 SUBMIT = "SELECT muster.submit('k')"
 TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || tablename, ', ')"
             " || ' RESTART IDENTITY' FROM pg_tables WHERE schemaname = 'muster'); END $$")
@@ -154,7 +153,7 @@ class Migrate(Empty):
             self.sql(SUBMIT)
 
     def test_tables_without_rows(self):
-        for release in RELEASES:
+        for release in releases_since(SECOND):
             with self.subTest(release=release):
                 self.check_tables_without_rows(build_release(release) / "build/bin")
         self.check_tables_without_rows(bin_folder())
@@ -168,11 +167,9 @@ class Migrate(Empty):
         self.assertFalse(self.role_may_execute(
             "analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL, '{}')"))
 
-    def test_jobs_rows_and_grants_of_the_sixth_release(self):
-        self.check_jobs_rows_and_grants(SIXTH, "is ready")
-
-    def test_jobs_rows_and_grants_of_the_seventh_release(self):
-        self.check_jobs_rows_and_grants(SEVENTH, "is ready")
+    @for_releases_since(SIXTH, "test_jobs_rows_and_grants_of_the_{}_release")
+    def check_current_schema(self, commit):
+        self.check_jobs_rows_and_grants(commit, "is ready")
 
     def check_jobs_rows_and_grants(self, commit, report):
         """The migration keeps jobs, rows and grants when an administrator owns the schema and has

@@ -13,8 +13,8 @@ from lib.cluster import Case
 from lib.job_options import sample_flag_args
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import FIFTH, FIRST, FOURTH, NEWEST, SECOND, SEVENTH, SIXTH, THIRD
-from lib.released import SOURCE, Mixed, build_release
+from lib.released import (FIRST, FOURTH, NEWEST, SECOND, SIXTH, SOURCE, THIRD, Mixed, build_release,
+                          repeat_for_later_releases)
 from lib.web_access import TokenCase
 
 PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
@@ -135,6 +135,7 @@ class PartsOfThird(Parts):
     commit = THIRD
 
 
+@repeat_for_later_releases("PartsOf{}")
 class PartsOfFourth(MixedParts):
     """Each part talks only to the broker, so these two clusters have all mixed connections."""
 
@@ -143,18 +144,7 @@ class PartsOfFourth(MixedParts):
     test_new_musterd = make_test_with_old_parts(*(set(PARTS) - {"musterd"}))
 
 
-class PartsOfFifth(PartsOfFourth):
-    commit = FIFTH
-
-
-class PartsOfSixth(PartsOfFourth):
-    commit = SIXTH
-
-
-class PartsOfSeventh(PartsOfFourth):
-    commit = SEVENTH
-
-
+@repeat_for_later_releases("WebOf{}")
 class Web(TokenCase):
     """Tests muster web with a released broker. The first release has no muster web of its own."""
 
@@ -187,22 +177,6 @@ class Web(TokenCase):
                 self.post("/v1/jobs", {**member, "batch": "other"}, 403, **team)
         page = self.get("/v1/batches?limit=1&after=musterd", **team)
         self.assertEqual(([one["name"] for one in page["batches"]], page["next"]), (["web"], None))
-
-
-class WebOfFourth(Web):
-    commit = FOURTH
-
-
-class WebOfFifth(Web):
-    commit = FIFTH
-
-
-class WebOfSixth(Web):
-    commit = SIXTH
-
-
-class WebOfSeventh(Web):
-    commit = SEVENTH
 
 
 class Newer(Case):
@@ -470,12 +444,9 @@ class AnyRelease(Case):
         return {"jobs": jobs, "schedules": schedules, "paused": paused}
 
 
+@repeat_for_later_releases("{}Release")
 class SixthRelease(AnyRelease):
     commit = SIXTH
-
-
-class SeventhRelease(AnyRelease):
-    commit = SEVENTH
 
 
 class Library(Case):
@@ -507,24 +478,9 @@ class Library(Case):
             self.assertIn("completed 42", done.stdout, done.stderr)
 
 
+@repeat_for_later_releases("LibraryOf{}")
 class LibraryOfThird(Library):
     commit = THIRD
-
-
-class LibraryOfFourth(Library):
-    commit = FOURTH
-
-
-class LibraryOfFifth(Library):
-    commit = FIFTH
-
-
-class LibraryOfSixth(Library):
-    commit = SIXTH
-
-
-class LibraryOfSeventh(Library):
-    commit = SEVENTH
 
 
 if __name__ == "__main__":

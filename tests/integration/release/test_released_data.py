@@ -1,11 +1,11 @@
-"""The current programs open everything that the third to the seventh release have stored, and the
+"""The current programs open everything that the releases have stored since the third, and the
 other way round: data in the formats 5 to 10, backups, and the state of muster alerts."""
 from lib import lmdb_file
 from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
+from lib.released import FIFTH, FOURTH, SIXTH, THIRD, Mixed, repeat_for_later_releases
 from lib.released_data import COMMANDS_OF_SIXTH, LAST, NEW, OLD, Stored
 
 
@@ -104,20 +104,14 @@ class DowngradeToFifth(Downgrade):
     commit, data_format = FIFTH, 10
 
 
+@repeat_for_later_releases("UpgradeFrom{}")
 class UpgradeFromSixth(Upgrade):
     commit, data_format, more_commands = SIXTH, 10, COMMANDS_OF_SIXTH
 
 
-class UpgradeFromSeventh(UpgradeFromSixth):
-    commit = SEVENTH
-
-
+@repeat_for_later_releases("DowngradeTo{}")
 class DowngradeToSixth(Downgrade):
     commit, data_format, more_commands = SIXTH, 10, COMMANDS_OF_SIXTH
-
-
-class DowngradeToSeventh(DowngradeToSixth):
-    commit = SEVENTH
 
 
 class Format7(Stored):

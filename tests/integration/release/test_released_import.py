@@ -5,7 +5,7 @@ from lib.cluster import ANYWHERE, READY
 from lib.imports import ImportCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, repeat_for_later_releases
 
 ROWS = 2500
 IMPORT = ("import", "--kind=work", "--then=report", "--max-rejected=2")
@@ -16,6 +16,7 @@ WITH_BAD_ROWS = f"{CSV}{ROWS},{'x' * 300_000}\nshort\n"
 csv.field_size_limit(1 << 20)
 
 
+@repeat_for_later_releases("ResumedFrom{}")
 class Resumed(ImportCase):
     commit, with_bad_rows = SEVENTH, f"{CSV}short\n"
     broker_first = False

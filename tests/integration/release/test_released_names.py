@@ -8,7 +8,7 @@ from typing import Any
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, build_release
+from lib.released import FIFTH, Mixed, build_release, repeat_for_later_releases
 from lib.web import WebCase
 
 QUESTIONS = "list", "queues", "workers", "brokers", "health", "batch list", "schedule list"
@@ -35,6 +35,7 @@ def list_keys(value: Any, path: str) -> Iterator[str]:
             yield from list_keys(item, f"{path}[]")
 
 
+@repeat_for_later_releases("NamesOf{}")
 class Names(WebCase):
     commit = FIFTH
 
@@ -69,14 +70,6 @@ class Names(WebCase):
         self.cluster.start_worker(kinds=self.kinds)
         self.start_web()
         self.assertEqual(released - set(self.list_served_names()), set())
-
-
-class NamesOfSixth(Names):
-    commit = SIXTH
-
-
-class NamesOfSeventh(Names):
-    commit = SEVENTH
 
 
 if __name__ == "__main__":

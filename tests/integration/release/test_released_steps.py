@@ -1,7 +1,7 @@
 """The first three releases know no steps. They open a store until it has its first step, and refuse
 it afterwards. Later ones share their steps with the current broker."""
 from lib.main import main
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, Mixed
+from lib.released import FIRST, FOURTH, SECOND, THIRD, Mixed, repeat_for_later_releases
 from lib.stored_steps import WithSteps
 
 OLD = frozenset(["musterd"])
@@ -47,9 +47,12 @@ class Refused(WithSteps):
         self.assertIn("no problems", self.run_musterd("--verify"))
 
 
+@repeat_for_later_releases("KeptWith{}")
 class Kept(WithSteps):
+    commit = FOURTH
+
     def make_cluster(self) -> Mixed:
-        return Mixed(FOURTH)
+        return Mixed(self.commit)
 
     def check_switch(self, writer: frozenset[str], reader: frozenset[str]) -> None:
         self.cluster.old = writer
@@ -64,21 +67,6 @@ class Kept(WithSteps):
 
     def test_downgrade(self) -> None:
         self.check_switch(frozenset(), OLD)
-
-
-class KeptWithFifth(Kept):
-    def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH)
-
-
-class KeptWithSixth(Kept):
-    def make_cluster(self) -> Mixed:
-        return Mixed(SIXTH)
-
-
-class KeptWithSeventh(Kept):
-    def make_cluster(self) -> Mixed:
-        return Mixed(SEVENTH)
 
 
 if __name__ == "__main__":

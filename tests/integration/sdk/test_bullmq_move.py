@@ -6,7 +6,7 @@ from lib.cluster import SMALL_PAYLOAD
 from lib.kills import KILLS, Kills
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, for_releases_since
 from lib.sdk import run_for_stdout
 
 COMMAND = "node_modules/muster-jobs/dist/cjs/bullmq/move/main.js"
@@ -352,9 +352,7 @@ class OlderWeb(MoveCase):
     def test_the_first_release_that_can_move_jobs(self):
         self.check_moves(SIXTH)
 
-    def test_the_seventh_release(self):
-        self.check_moves(SEVENTH)
-
+    @for_releases_since(SEVENTH, "test_the_{}_release")
     def check_moves(self, commit):
         self.use_release(commit)
         for source in OTHER:

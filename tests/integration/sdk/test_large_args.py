@@ -12,7 +12,7 @@ from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase, in_each_language
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, copy_library_tests, prepare_subject
+from lib.released import FIFTH, copy_library_tests, for_releases_since, prepare_subject
 from lib.sidekiq import APPLICATIONS, SidekiqCase
 
 PATIENT = {"heartbeat": "5s", "lease": "60s"}
@@ -42,15 +42,7 @@ class Libraries(OutageCase):
     def test_args_and_result(self, app: App) -> None:
         self.check_largest_job(app)
 
-    def test_libraries_of_the_fifth_release(self) -> None:
-        self.check_released_libraries(FIFTH)
-
-    def test_libraries_of_the_sixth_release(self) -> None:
-        self.check_released_libraries(SIXTH)
-
-    def test_libraries_of_the_seventh_release(self) -> None:
-        self.check_released_libraries(SEVENTH)
-
+    @for_releases_since(FIFTH, "test_libraries_of_the_{}_release")
     def check_released_libraries(self, commit: str) -> None:
         for language in SUBJECTS:
             with self.subTest(language):

@@ -7,7 +7,7 @@ from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.celery import CeleryCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.released import FIFTH, RELEASES, SIXTH, Mixed, for_releases_since
 from lib.sidekiq import APPLICATIONS, SidekiqCase
 from lib.web import WebCase
 
@@ -27,9 +27,9 @@ class Reads(WebCase):
 
     def make_cluster(self) -> Mixed:
         old = {"test_released_web": (FIFTH, ["web"]), "test_released_broker": (FIFTH, ["musterd"]),
-               "test_released_broker_with_hide": (FIFTH, ["musterd"]),
-               "test_programs_of_the_sixth_release": (SIXTH, ["musterd", "web"]),
-               "test_programs_of_the_seventh_release": (SEVENTH, ["musterd", "web"])}
+               "test_released_broker_with_hide": (FIFTH, ["musterd"])}
+        old |= {f"test_programs_of_the_{ordinal}_release": (commit, ["musterd", "web"])
+                for ordinal, commit in RELEASES.items()}
         return Mixed(*old.get(self._testMethodName, ()))
 
     def read(self) -> list[list[Any]]:
@@ -61,10 +61,8 @@ class Reads(WebCase):
     def test_released_broker(self) -> None:
         self.check_answers()
 
-    def test_programs_of_the_sixth_release(self) -> None:
-        self.check_answers()
-
-    def test_programs_of_the_seventh_release(self) -> None:
+    @for_releases_since(SIXTH, "test_programs_of_the_{}_release")
+    def check_released_programs(self, _commit: str) -> None:
         self.check_answers()
 
 
@@ -140,6 +138,7 @@ class Celery(Reads, CeleryCase):
 
 
 del Reads  # only its subclasses run
+
 
 if __name__ == "__main__":
     main()

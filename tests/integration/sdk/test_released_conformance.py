@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD
-from lib.released import build_release, copy_library_tests, is_selected
+from lib.released import (FIFTH, FOURTH, SIXTH, THIRD, build_release, copy_library_tests,
+                          is_selected, releases_since, repeat_for_later_releases)
 
 JOBS = ("test_conformance.Real.test_each_language_submits_to_each",
         "test_conformance.Real.test_drain")
@@ -88,15 +88,12 @@ class OldLibraries(Conformance):
                                  todays_libraries=False, MUSTER_DRAIN_TIMEOUT="100ms")
 
 
+@repeat_for_later_releases("LibrariesOf{}")
 class LibrariesOfSixth(Conformance):
     commit = SIXTH
 
     def test_with_new_programs_and_their_default_settings(self) -> None:
         self.run_released_suites({self.commit: REAL_OF_SIXTH}, todays_libraries=False)
-
-
-class LibrariesOfSeventh(LibrariesOfSixth):
-    commit = SEVENTH
 
 
 class NewLibraries(Conformance):
@@ -109,14 +106,14 @@ class NewLibraries(Conformance):
 
     def test_new_libraries_with_old_programs(self) -> None:
         self.run_released_suites({THIRD: [*JOBS, SUPERVISION], FOURTH: [*JOBS, SUPERVISION, STEPS],
-                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL], SIXTH: REAL_OF_SIXTH,
-                                  SEVENTH: REAL_OF_SIXTH},
+                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL],
+                                  **dict.fromkeys(releases_since(SIXTH), REAL_OF_SIXTH)},
                                  todays_libraries=True)
 
     def test_new_libraries_with_old_scripted_peers(self) -> None:
         self.run_released_suites({THIRD: [SCRIPTED], FOURTH: [SCRIPTED, FAKE_STEPS],
                                   FIFTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS],
-                                  SIXTH: SCRIPTED_OF_SIXTH, SEVENTH: SCRIPTED_OF_SIXTH},
+                                  **dict.fromkeys(releases_since(SIXTH), SCRIPTED_OF_SIXTH)},
                                  todays_libraries=True)
 
 

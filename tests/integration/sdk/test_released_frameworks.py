@@ -11,7 +11,7 @@ from lib.celery import CeleryCase
 from lib.conformance.outage import Gateway
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, build_release, copy_library_tests
+from lib.released import FIFTH, Mixed, build_release, copy_library_tests, repeat_for_later_releases
 from lib.sdk import run_for_stdout
 from lib.sidekiq import SIDEKIQ, SidekiqCase
 
@@ -90,6 +90,7 @@ class Waiting:
         self.check_switch(NEW, OLD)
 
 
+@repeat_for_later_releases("SidekiqOf{}")
 class Sidekiq(Waiting, SidekiqCase):
     APPLICATION = """
         require "jobs"
@@ -143,6 +144,7 @@ class Sidekiq(Waiting, SidekiqCase):
         self.assertEqual(self.notes("retry"), [[0]])
 
 
+@repeat_for_later_releases("CeleryOf{}")
 class Celery(Waiting, CeleryCase):
     SEND = """
 import datetime
@@ -185,6 +187,7 @@ def build_typescript_library(tree: pathlib.Path) -> pathlib.Path:
     return package
 
 
+@repeat_for_later_releases("BullmqOf{}")
 class Bullmq(Waiting, BullmqCase):
     ADD = """
         await queue.add("flaky", "before", { jobId: "f", attempts: 2, backoff: 3_600_000 });
@@ -232,30 +235,6 @@ class Bullmq(Waiting, BullmqCase):
         self.assertCountEqual(self.await_notes("ran", 5), [
             ["flaky", "updated", 1, 0], ["ready", {"ü": [1, None]}, 0, 0], ["delayed", 2, 0, 5],
             ["single", 3, 0, 0], ["tick", {"n": 4}, 0, 0]])
-
-
-class SidekiqOfSixth(Sidekiq):
-    commit = SIXTH
-
-
-class CeleryOfSixth(Celery):
-    commit = SIXTH
-
-
-class BullmqOfSixth(Bullmq):
-    commit = SIXTH
-
-
-class SidekiqOfSeventh(Sidekiq):
-    commit = SEVENTH
-
-
-class CeleryOfSeventh(Celery):
-    commit = SEVENTH
-
-
-class BullmqOfSeventh(Bullmq):
-    commit = SEVENTH
 
 
 if __name__ == "__main__":

@@ -16,15 +16,15 @@ from lib.cluster import WORKER_READY
 from lib.conformance import cases, peers
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, SOURCE, THIRD
-from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
-from lib.released import unpack_commit_or_skip
+from lib.released import (FIFTH, SOURCE, THIRD, copy_library_tests, prepare_subject, releases_since,
+                          repeat_for_later_releases, skip_unless_selected, unpack_commit_or_skip)
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
 DJANGO_PYTHON = SOURCE / "build/frameworks/python/bin/python"
 
 
+@repeat_for_later_releases("UpgradeFrom{}")
 class Upgrade(WebCase):
     """One version of a library submits jobs and begins some, and the other one finishes them."""
 
@@ -196,44 +196,14 @@ print(json.dumps([[result.return_value, [error.exception_class_path for error in
                           [[{"page": 7}, resuming], ["shop.tasks.SoldOut"]]])
 
 
+@repeat_for_later_releases("DowngradeTo{}")
 class Downgrade(Upgrade):
     """Old workers get the jobs of new code, as in a rolling deploy."""
 
     first, second = NEW, OLD
 
 
-class UpgradeFromFourth(Upgrade):
-    commit = FOURTH
-
-
-class DowngradeToFourth(Downgrade):
-    commit = FOURTH
-
-
-class UpgradeFromFifth(Upgrade):
-    commit = FIFTH
-
-
-class DowngradeToFifth(Downgrade):
-    commit = FIFTH
-
-
-class UpgradeFromSixth(Upgrade):
-    commit = SIXTH
-
-
-class UpgradeFromSeventh(Upgrade):
-    commit = SEVENTH
-
-
-class DowngradeToSixth(Downgrade):
-    commit = SIXTH
-
-
-class DowngradeToSeventh(Downgrade):
-    commit = SEVENTH
-
-
+@repeat_for_later_releases("PicklesOf{}")
 class Pickles(unittest.TestCase):
     """Applications keep the library's values in caches and sessions, which outlast a deploy."""
 
@@ -265,14 +235,6 @@ print([(pickle.dumps(value), repr(value)) for value in values])"""
             self.assertEqual(self.run_python(reader, load).splitlines(), list(texts))
 
 
-class PicklesOfSixth(Pickles):
-    commit = SIXTH
-
-
-class PicklesOfSeventh(Pickles):
-    commit = SEVENTH
-
-
 class PublicNames(unittest.TestCase):
     # 0.2.0 put new fields before this 19th parameter, and no order suits both releases.
     KNOWN = {THIRD: ["muster.testing:FakeJob.__init__: options has moved"]}
@@ -286,7 +248,7 @@ class PublicNames(unittest.TestCase):
             return subprocess.check_output([python, "-B", "-c", script, mode], input=given,
                                            cwd=tree / "client/sdk/python")
 
-        for commit in THIRD, FOURTH, FIFTH, SIXTH, SEVENTH:
+        for commit in releases_since(THIRD):
             # This needs no build, so every run can afford all releases.
             with self.subTest(commit), tempfile.TemporaryDirectory() as release:
                 unpack_commit_or_skip(commit, release)

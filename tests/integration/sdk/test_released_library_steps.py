@@ -14,17 +14,19 @@ from lib.conformance.steps import RealCase
 from lib.main import main
 from lib.postgres_case import Shared
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, Mixed
-from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
+from lib.released import (FIFTH, FOURTH, SIXTH, THIRD, Mixed, copy_library_tests,
+                          for_releases_since, prepare_subject, repeat_for_later_releases,
+                          skip_unless_selected)
 
 __all__ = ["setUpModule"]
 
 
 class WithOld(RealCase):
-    old = ""
+    commit = THIRD
+    old: tuple[str, ...] = ()
 
     def make_cluster(self) -> Mixed:
-        return Mixed(THIRD, old=[self.old])
+        return Mixed(self.commit, self.old)
 
     def check_steps_demand_upgrade(self) -> None:
         for _, client in self.each_language():
@@ -35,7 +37,7 @@ class WithOld(RealCase):
 
 
 class OldWorker(WithOld):
-    old = "worker"
+    old = ("worker",)
 
     def test_steps_work(self) -> None:
         for _, client in self.each_language():
@@ -47,35 +49,25 @@ class OldWorker(WithOld):
             self.assertEqual(self.begun_steps(job), ["charge"])
 
 
+@repeat_for_later_releases("WorkerAndWebOf{}")
 class WorkerAndWebOfSixth(OldWorker):
-    def make_cluster(self) -> Mixed:
-        return Mixed(SIXTH, old=["worker", "web"])
+    commit, old = SIXTH, ("worker", "web")
 
 
-class WorkerAndWebOfSeventh(OldWorker):
-    def make_cluster(self) -> Mixed:
-        return Mixed(SEVENTH, old=["worker", "web"])
-
-
+@repeat_for_later_releases("BrokerOf{}")
 class BrokerOfSixth(OldWorker):
-    def make_cluster(self) -> Mixed:
-        return Mixed(SIXTH, old=["musterd"])
-
-
-class BrokerOfSeventh(OldWorker):
-    def make_cluster(self) -> Mixed:
-        return Mixed(SEVENTH, old=["musterd"])
+    commit, old = SIXTH, ("musterd",)
 
 
 class OldWeb(WithOld):
-    old = "web"
+    old = ("web",)
 
     def test_the_attempt_fails_before_any_step(self) -> None:
         self.check_steps_demand_upgrade()
 
 
 class OldBroker(WithOld):
-    old = "musterd"
+    old = ("musterd",)
 
     def test_the_attempt_fails_before_any_step(self) -> None:
         self.check_steps_demand_upgrade()
@@ -99,15 +91,7 @@ class OldLibraries(RealCase):
             self.assertEqual(self.read_notes(job), ["begin charge", "end charge"])
             self.assertEqual(self.worker.stop(), 0)
 
-    def test_parallel_steps_replay_as_the_fifth_release_saw_them(self) -> None:
-        self.check_replay_of_parallel_steps(FIFTH)
-
-    def test_parallel_steps_replay_as_the_sixth_release_saw_them(self) -> None:
-        self.check_replay_of_parallel_steps(SIXTH)
-
-    def test_parallel_steps_replay_as_the_seventh_release_saw_them(self) -> None:
-        self.check_replay_of_parallel_steps(SEVENTH)
-
+    @for_releases_since(FIFTH, "test_parallel_steps_replay_as_the_{}_release_saw_them")
     def check_replay_of_parallel_steps(self, commit: str) -> None:
         bookings = together(run("flight", await_file(self.gate), attempts=3),
                             in_turn(run("hotel"), run("car")))
@@ -226,20 +210,13 @@ class AsleepInFiles(Asleep):
         self.finish_jobs()
 
 
+@repeat_for_later_releases("AsleepSince{}")
 class AsleepSinceFifth(AsleepInFiles):
     """A wait that specifies its signals needs data format 10."""
 
     commit = FIFTH
     approval = wait_any("verdict", "rejected", "approved")
     approved = {"signal": "approved", "value": "by Ada"}
-
-
-class AsleepSinceSixth(AsleepSinceFifth):
-    commit = SIXTH
-
-
-class AsleepSinceSeventh(AsleepSinceFifth):
-    commit = SEVENTH
 
 
 @unittest.skipIf(subprocess.call(["pkg-config", "--exists", "libpq"]), "needs libpq")
@@ -262,12 +239,9 @@ class AsleepInPostgres(Asleep, Shared):
         self.finish_jobs()
 
 
+@repeat_for_later_releases("AsleepInPostgresSince{}")
 class AsleepInPostgresSinceSixth(AsleepInPostgres):
     commit = SIXTH
-
-
-class AsleepInPostgresSinceSeventh(AsleepInPostgres):
-    commit = SEVENTH
 
 
 if __name__ == "__main__":

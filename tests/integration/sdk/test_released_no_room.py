@@ -6,10 +6,11 @@ from collections.abc import Callable
 from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase
 from lib.main import main
-from lib.released import FIFTH, SEVENTH, SIXTH
-from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
+from lib.released import (FIFTH, copy_library_tests, prepare_subject, repeat_for_later_releases,
+                          skip_unless_selected)
 
 
+@repeat_for_later_releases("NoRoomFor{}")
 class NoRoom(OutageCase):
     commit = FIFTH
     settings = {"parked-bytes": 1, "max-payload": "1MiB"}
@@ -52,14 +53,6 @@ class NoRoom(OutageCase):
         for job in jobs:
             self.wait_state(job, "parked")
         self.check_spools("parked_full", lambda: self.muster("parked", "delete", "--all"))
-
-
-class NoRoomForSixth(NoRoom):
-    commit = SIXTH
-
-
-class NoRoomForSeventh(NoRoom):
-    commit = SEVENTH
 
 
 if __name__ == "__main__":

@@ -9,9 +9,10 @@ from lib.conformance import cases
 from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase, in_each_language
 from lib.main import main
-from lib.released import FIFTH, SEVENTH, SIXTH, copy_library_tests, prepare_subject
+from lib.released import FIFTH, copy_library_tests, prepare_subject, repeat_for_later_releases
 
 
+@repeat_for_later_releases("SpoolOf{}")
 class Spool(OutageCase):
     commit = FIFTH
 
@@ -60,14 +61,6 @@ class Spool(OutageCase):
     @in_each_language
     def test_downgrade(self, app: App) -> None:
         self.check_delivery(app, SUBJECTS[app.name], self.released[app.name])
-
-
-class SpoolOfSixth(Spool):
-    commit = SIXTH
-
-
-class SpoolOfSeventh(Spool):
-    commit = SEVENTH
 
 
 if __name__ == "__main__":

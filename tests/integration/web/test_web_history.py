@@ -4,12 +4,12 @@ import datetime
 from unittest import mock
 
 from lib.main import main
+from lib.page import PageCase
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD
-from lib.released import build_release, skip_unless_selected
+from lib.released import (FOURTH, SECOND, SIXTH, THIRD, build_release, for_releases_since,
+                          releases_since, skip_unless_selected)
 from lib.web import WebCase
 from lib.web_access import TokenCase
-from lib.page import PageCase
 
 
 class History(WebCase):
@@ -65,7 +65,7 @@ class History(WebCase):
         self.restart_web(kill=False)
         self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
         before = self.read_queue_figure_history("mail")
-        for commit in SEVENTH, SIXTH:
+        for commit in reversed(releases_since(SIXTH)):
             with self.subTest(release=commit):
                 self.restart_web_of_release(commit)
                 self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
@@ -85,24 +85,7 @@ class History(WebCase):
                          (before, {}))
         self.assertNotIn(str(self.data), self.web.log())
 
-    def test_files_of_the_second_release(self):
-        self.check_upgrade_keeps_files(SECOND)
-
-    def test_files_of_the_third_release(self):
-        self.check_upgrade_keeps_files(THIRD)
-
-    def test_files_of_the_fourth_release(self):
-        self.check_upgrade_keeps_files(FOURTH)
-
-    def test_files_of_the_fifth_release(self):
-        self.check_upgrade_keeps_files(FIFTH)
-
-    def test_files_of_the_sixth_release(self):
-        self.check_upgrade_keeps_files(SIXTH)
-
-    def test_files_of_the_seventh_release(self):
-        self.check_upgrade_keeps_files(SEVENTH)
-
+    @for_releases_since(SECOND, "test_files_of_the_{}_release")
     def check_upgrade_keeps_files(self, commit):
         skip_unless_selected(commit)
         self.submit("nobody", "--queue", "mail")

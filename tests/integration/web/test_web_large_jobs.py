@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
 from lib.programs import NO_QUARANTINE, wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.released import FIFTH, Mixed, repeat_for_later_releases
 from lib.serve import SERVE
 from lib.web import WebCase
 
@@ -56,19 +56,12 @@ class Largest(LargeCase):
         self.assert_counted(wait_for(lambda: self.json("list", "--limit=1"), "a run")[0]["id"])
 
 
+@repeat_for_later_releases("PeersOf{}")
 class ReleasedPeers(Largest):
     commit = FIFTH
 
     def make_cluster(self) -> Mixed:
         return Mixed(self.commit, old={"muster", "worker", "server", "scheduler"})
-
-
-class PeersOfSixth(ReleasedPeers):
-    commit = SIXTH
-
-
-class PeersOfSeventh(ReleasedPeers):
-    commit = SEVENTH
 
 
 class SmallSettings(Largest):

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from lib.main import main
 from lib.programs import wait_for
 from lib.relay import Link
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.released import FIFTH, Mixed, repeat_for_later_releases
 from lib.shards import ShardsCase, shard_of
 from lib.web import Answer, WebCase
 
@@ -122,19 +122,12 @@ class Refusals(NoRoom):
         self.assertEqual(outcomes(self.upload(refused)), ["stored"] * len(refused))
 
 
+@repeat_for_later_releases("BrokerOf{}")
 class ReleasedBroker(Refusals):
+    commit = FIFTH
+
     def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH, old=["musterd"])
-
-
-class BrokerOfSixth(Refusals):
-    def make_cluster(self) -> Mixed:
-        return Mixed(SIXTH, old=["musterd"])
-
-
-class BrokerOfSeventh(Refusals):
-    def make_cluster(self) -> Mixed:
-        return Mixed(SEVENTH, old=["musterd"])
+        return Mixed(self.commit, old=["musterd"])
 
 
 class Order(NoRoom):

@@ -5,7 +5,7 @@ from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import PATIENCE, Program, bin_folder, let_time_pass
 from lib.relay import Link
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed, repeat_for_later_releases
 
 LEASE_SECONDS = 3
 TRANSFER_SECONDS = LEASE_SECONDS + 1
@@ -138,15 +138,12 @@ class ReleasedWorker(LinkCase):
         self.check_slow_result()
 
 
+@repeat_for_later_releases("WorkerOf{}")
 class WorkerOfSixth(ReleasedWorker):
     commit = SIXTH
 
     def test_job_that_outlasts_the_lease(self) -> None:
         self.check_slow_job()
-
-
-class WorkerOfSeventh(WorkerOfSixth):
-    commit = SEVENTH
 
 
 class MaxSilence(LinkCase):
