@@ -34,6 +34,12 @@ function(muster_nightly)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS nightly)
 endfunction()
 
+# The releases' ordinals, from FIRST on. Each names the fixture that builds its release.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS integration/lib/released.py)
+file(STRINGS integration/lib/released.py lines REGEX "^    \"[a-z]+\": \"[0-9a-f]+\",")
+string(TOUPPER "${lines}" releases)
+list(TRANSFORM releases REPLACE "^    \"([A-Z]+)\".*" "\\1")
+
 foreach(folder lib unit fuzz core sim mutants integration power e2e demo lint schedule)
   add_subdirectory(${folder})
 endforeach()

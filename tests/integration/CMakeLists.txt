@@ -1,4 +1,7 @@
 # Real processes, killed and restarted, with the programs of this build.
+#
+# Each test_NAME.py in a folder here, or in one of its subfolders, is the test integration.NAME. The
+# folder is the test's subject, and its label. The lists below name the tests that differ.
 
 # `./run test` runs these. They need no server or browser, and take about a minute together.
 set(short_suite broker bulk commands crash_loop duplicates exec file_lists first_job handshakes keys
@@ -22,69 +25,165 @@ set(unsanitized_subjects docs sdk)
 set(page_tests web_browser web_lost web_page_kinds web_page_large web_page_steps web_pictures
                web_reports web_search web_views)
 
+# These tests of releases have a second subject.
+set(also_postgres fence_released older_standby postgres_released)
+set(also_sdk released_conformance released_frameworks released_libraries released_library_steps
+             released_no_room released_spool)
+
+# A build without muster web or libpq leaves these out, as it does the subject web or postgres.
+set(need_web alerts_actions alerts_shards deploys dev_discovery key_variable only_check option_rules
+             postgres_no_room postgres_web production rejected_key replaced_broker sql_cleanups
+             sql_lifetime standby_guide up_access up_platform)
+set(need_postgres deploys postgres_step_kills sql_database up_platform)
+set(need_no_web web_token)
+
+# A file whose classes are listed here is not one test. Each class is the test integration.NAME.CLASS.
+set(classes_of_bullmq_move Killed Move OlderWeb)
+set(classes_of_celery Tasks Workers OlderTasks OlderWorkers)
+set(classes_of_celery_access Newest Installed)
+set(classes_of_celery_deploys Newest Installed)
+set(classes_of_celery_move Newest Installed Keys)
+set(classes_of_celery_pools Newest Installed Descriptors)
+set(classes_of_celery_sending Newest Installed)
+set(classes_of_failures ActiveJob Bullmq Celery Django OlderCelery Page Python Ruby Sidekiq TypeScript)
+set(classes_of_first_job Python Ruby TypeScript)
+set(classes_of_framework_retries Rails MixedRails MixedCelery MixedCeleryOnOldBroker)
+set(classes_of_layer_reads Bullmq Celery Sidekiq)
+set(classes_of_released_conformance NewLibraries OldLibraries)
+set(classes_of_released_frameworks Bullmq Celery Sidekiq)
+set(classes_of_sidekiq_redis Installed Newer)
+list(SUBLIST releases 5 -1 since_sixth)
+foreach(release IN LISTS since_sixth)
+  string(SUBSTRING ${release} 0 1 initial)
+  string(SUBSTRING ${release} 1 -1 rest)
+  string(TOLOWER ${rest} rest)
+  set(of Of${initial}${rest})
+  list(APPEND classes_of_released_conformance Libraries${of})
+  list(APPEND classes_of_released_frameworks Bullmq${of} Celery${of} Sidekiq${of})
+endforeach()
+
+# These and the conformance tests run again as current.NAME, on the runtimes of lib/runtimes.py.
+set(also_current ruby.Unit sdk_unit)
+set(only_current runtimes)
+
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
-foreach(release FIRST SECOND THIRD FOURTH FIFTH SIXTH SEVENTH)
+foreach(release IN LISTS releases)
   add_test(NAME build_release.${release}
            COMMAND ${MUSTER_PYTHON} -B -m lib.released ${release}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(
     build_release.${release}
-    PROPERTIES FIXTURES_SETUP release_${release} SKIP_RETURN_CODE 77 COST 100
+    PROPERTIES FIXTURES_SETUP ${release} SKIP_RETURN_CODE 77 COST 100
                ENVIRONMENT_MODIFICATION MUSTER_BIN=set:${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endforeach()
 
-# muster_integration_test(TEST NAME [VARIABLE=set:VALUE...]): TEST runs test_NAME.py, and has its
-# folder's name as a label. The name FILE.CLASS runs one class of test_FILE.py.
-function(muster_integration_test test name)
-  cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME subject)
-  string(REPLACE "." ";" class ${name})
-  list(POP_FRONT class file)
-  add_test(NAME ${test}
-           COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${file}.py
-                   ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
-  set(environment PYTHONPATH=set:${CMAKE_CURRENT_FUNCTION_LIST_DIR}
-                  TEST_BUILD=set:${CMAKE_BINARY_DIR} ${ARGN})
-  if(file IN_LIST short_suite OR test MATCHES "^integration.conformance")
+# muster_releases_of(PATH VARIABLE): the releases that the file names. If it repeats its cases for
+# later releases, these count too.
+function(muster_releases_of path variable)
+  file(READ ${path} text)
+  string(REGEX MATCHALL "from lib.released import ([(][^)]*|[^\n]*)" imports "${text}")
+  foreach(release IN LISTS releases)
+    if(imports MATCHES ${release} OR (needed AND imports MATCHES "later_releases|releases_since"))
+      list(APPEND needed ${release})
+    endif()
+  endforeach()
+  set(${variable} "${needed}" PARENT_SCOPE)
+endfunction()
+
+# muster_integration_test(TEST PATH SUBJECTS [VARIABLE=set:VALUE...]): TEST is KIND.NAME[.CLASS]
+function(muster_integration_test test path subjects)
+  string(REPLACE "." ";" class ${test})
+  list(POP_FRONT class kind name)
+  add_test(NAME ${test} COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${path}
+                                ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
+  set(environment PYTHONPATH=set:${CMAKE_CURRENT_SOURCE_DIR} TEST_BUILD=set:${CMAKE_BINARY_DIR}
+                  ${ARGN})
+  list(GET subjects -1 subject)
+  if(name IN_LIST short_suite OR test MATCHES "^integration.conformance")
     list(APPEND environment PREFER_PLAIN_PROGRAMS=unset:)
-  elseif(subject IN_LIST unsanitized_subjects OR file IN_LIST page_tests)
+  elseif(subject IN_LIST unsanitized_subjects OR name IN_LIST page_tests)
     list(APPEND environment PREFER_PLAIN_PROGRAMS=set:1)
   endif()
-  set_tests_properties(${test} PROPERTIES LABELS "integration;${subject}" SKIP_RETURN_CODE 77
-                                          COST 10 ENVIRONMENT_MODIFICATION "${environment}")
-  if(file IN_LIST short_suite)
+  muster_releases_of(${path} fixtures)
+  set_tests_properties(${test} PROPERTIES LABELS "integration;${subjects}" SKIP_RETURN_CODE 77
+                                          COST 10 ENVIRONMENT_MODIFICATION "${environment}"
+                                          FIXTURES_REQUIRED "${fixtures}")
+  if(name IN_LIST short_suite)
     set_property(TEST ${test} APPEND PROPERTY LABELS short)
   endif()
-  if(file IN_LIST long)
+  if(name IN_LIST long)
     set_tests_properties(${test} PROPERTIES COST 50)
   endif()
-  file(STRINGS test_${file}.py imported REGEX "^from lib.released import ")
-  string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH|FIFTH|SIXTH|SEVENTH" releases "${imported}")
-  list(TRANSFORM releases PREPEND release_)
-  set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED "${releases}")
   muster_test_threads(${test})
 endfunction()
 
-# muster_current(NAME...): the tests current.NAME, on the runtimes of lib/runtimes.py
-function(muster_current)
-  foreach(name IN LISTS ARGN)
-    muster_integration_test(current.${name} ${name} CURRENT_RUNTIMES=set:1)
-    muster_nightly(current.${name})
-  endforeach()
-endfunction()
-
-# muster_integration(NAME...): the tests integration.NAME, and for conformance also current.NAME
-function(muster_integration)
-  foreach(name IN LISTS ARGN)
-    muster_integration_test(integration.${name} ${name})
-    if(name MATCHES "^conformance")
-      muster_current(${name})
+# muster_integration_file(PATH): the file's tests, unless this build lacks what they need
+function(muster_integration_file path)
+  string(REGEX MATCH "^[^/]+" subjects ${path})
+  string(REGEX REPLACE ".*/test_(.*)[.]py" "\\1" name ${path})
+  foreach(subject postgres sdk)
+    if(name IN_LIST also_${subject})
+      list(APPEND subjects ${subject})
     endif()
   endforeach()
+  if((NOT MUSTER_WEB AND (web IN_LIST subjects OR name IN_LIST need_web)
+      AND NOT name IN_LIST need_no_web)
+     OR (NOT PQ_FOUND AND (postgres IN_LIST subjects OR name IN_LIST need_postgres))
+     OR (NOT MUSTER_ALERTS AND alerts IN_LIST subjects))
+    return()
+  endif()
+
+  set(tests ${name})
+  if(DEFINED classes_of_${name})
+    list(TRANSFORM classes_of_${name} PREPEND ${name}. OUTPUT_VARIABLE tests)
+  endif()
+  set(current ${also_current} ${only_current})
+  list(FILTER current INCLUDE REGEX "^${name}([.]|$)")
+  if(name MATCHES "^conformance")
+    set(current ${tests})
+  endif()
+  list(REMOVE_ITEM tests ${only_current})
+  foreach(test IN LISTS tests)
+    muster_integration_test(integration.${test} ${path} "${subjects}")
+  endforeach()
+  foreach(test IN LISTS current)
+    muster_integration_test(current.${test} ${path} "${subjects}" CURRENT_RUNTIMES=set:1)
+    muster_nightly(current.${test})
+  endforeach()
 endfunction()
 
-foreach(folder jobs worker broker schedules security postgres web alerts release docs sdk)
-  add_subdirectory(${folder})
+file(GLOB paths CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */test_*.py */*/test_*.py)
+foreach(path IN LISTS paths)
+  muster_integration_file(${path})
 endforeach()
+
+set_tests_properties(integration.allocations PROPERTIES
+                     ENVIRONMENT COUNT_MALLOC=$<TARGET_FILE:count_malloc>)
+set_tests_properties(integration.health PROPERTIES ENVIRONMENT HOLD_SYNC=$<TARGET_FILE:hold_sync>)
+set_tests_properties(integration.salvage_headless PROPERTIES
+                     ENVIRONMENT PAGE_SIZE_LIBRARY=$<TARGET_FILE:page_size>)
+set_tests_properties(integration.zones PROPERTIES ENVIRONMENT ZONE_DUMP=$<TARGET_FILE:zone_dump>)
+# These compute instead of waiting, so each counts as two tests.
+set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 2)
+# Unless it starts first, it finds two free slots only at the end, and then runs alone.
+set_tests_properties(integration.nextjs PROPERTIES COST 1000)
+
+muster_nightly(integration.package) # needs Docker
+# These mostly repeat the newest Celery's tests with an older one.
+muster_nightly(integration.celery.OlderTasks integration.celery.OlderWorkers
+               integration.celery_move.Installed integration.celery_pools.Installed
+               integration.failures.OlderCelery integration.celery_access.Installed
+               integration.celery_deploys.Installed integration.celery_sending.Installed)
+# Slow tests of rare cases.
+muster_nightly(integration.bullmq_disturbed integration.celery_disturbed
+               integration.sidekiq_disturbed integration.bullmq_move.Move
+               integration.bullmq_move.OlderWeb integration.conformance_spool_stuck
+               integration.sdk_shards integration.framework_retries.MixedCelery
+               integration.framework_retries.MixedCeleryOnOldBroker integration.salvage_seeded)
+if(PQ_FOUND)
+  muster_nightly(integration.postgres_memory integration.random_stalls)
+  set_tests_properties(integration.random_stalls PROPERTIES TIMEOUT 3600) # for MUSTER_STALLS=50
+endif()
 
 # Uses the library from many threads at once; mainly for ThreadSanitizer (./run test all).
 add_executable(thread_stress stress/stress.c)

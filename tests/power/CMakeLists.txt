@@ -14,11 +14,16 @@ endfunction()
 muster_power_cuts(cuts --cuts 110 first-start steady growth full-log backup restore compaction
                   recovery kill crash-compaction history)
 # Skipped if the repository's history lacks the releases.
-muster_power_cuts(upgrades --cuts 16 upgrade-10-seventh)
-set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED release_SEVENTH)
+set(older ${releases})
+list(POP_BACK older newest)
+string(TOLOWER upgrade-10-${newest} scenario)
+muster_power_cuts(upgrades --cuts 16 ${scenario})
+set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED ${newest})
+list(SUBLIST older 5 -1 since_sixth)
+string(TOLOWER "${since_sixth}" scenarios)
+list(TRANSFORM scenarios PREPEND upgrade-10-)
 muster_power_cuts(older_upgrades --cuts 64 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6
-                  upgrade-9 upgrade-10 upgrade-10-sixth)
-set_tests_properties(power.older_upgrades PROPERTIES FIXTURES_REQUIRED
-                     "release_FIRST;release_SECOND;release_THIRD;release_FOURTH;release_FIFTH;release_SIXTH")
+                  upgrade-9 upgrade-10 ${scenarios})
+set_tests_properties(power.older_upgrades PROPERTIES FIXTURES_REQUIRED "${older}")
 muster_power_cuts(dropped_syncs --drop-syncs first-start backup restore compaction)
 muster_nightly(power.dropped_syncs) # slow, and it tests the tests

@@ -1,6 +1,0 @@
-if(MUSTER_ALERTS)
-  muster_integration(alerts_https alerts_large alerts_reload alerts_watch)
-endif()
-if(MUSTER_ALERTS AND MUSTER_WEB)
-  muster_integration(alerts_actions alerts_shards)
-endif()
