@@ -43,7 +43,7 @@ class Moving(unittest.TestCase):
         self.assertIn("Asia/Tokyo", self.reader.run_in_shell("muster schedule list"))
 
     def test_celery(self):
-        """The guide's part about Django is tested in sdk/test_django.py."""
+        """The guide's part about Django is tested in sdk/python/test_django.py."""
         self.load_guide_blocks("removing-celery")
         self.reader.save_file("jobs.py", self.code_block("python", "# jobs.py") +
                               "resize_image = lambda *args: args")

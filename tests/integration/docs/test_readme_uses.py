@@ -1,7 +1,7 @@
 """Types the README's commands into Bash: a submit, the feed, and a worker on another host.
 
 Only the ports and the broker's host name are replaced. tests/e2e/test_compose.py runs the section
-on Compose, and sdk/test_readme.py the one on the libraries.
+on Compose, and sdk/cross_library/test_readme.py the one on the libraries.
 """
 import re
 import shutil

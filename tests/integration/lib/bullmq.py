@@ -8,7 +8,7 @@ from lib.programs import Program, bin_folder, wait_for
 from lib.sdk import TOP, pack_tarballs, run_for_stdout
 from lib.web import WebCase
 
-APPLICATIONS = TOP / "tests/integration/sdk/bullmq"
+APPLICATIONS = TOP / "tests/integration/sdk/bullmq/apps"
 MODULES = APPLICATIONS / "node_modules"
 ON_MUSTER = ("--import", "muster-jobs/bullmq")
 TOKENS = {"operate": ["--role=operate"], "submit": ["--role=submit"],
@@ -20,7 +20,7 @@ class BullmqCase(WebCase):
 
     def setUp(self) -> None:
         if not (MODULES / "bullmq").exists() or not shutil.which("redis-server"):
-            self.skipTest("needs Redis, and npm ci --prefix tests/integration/sdk/bullmq")
+            self.skipTest("needs Redis, and npm ci --prefix tests/integration/sdk/bullmq/apps")
         super().setUp()
         self.folder = self.make_project("shop")
 

@@ -13,7 +13,7 @@ from lib.programs import Program, bin_folder, wait_for
 from lib.sdk import TOP
 from lib.web import WebCase
 
-APPLICATIONS = TOP / "tests/integration/sdk/celery_apps"
+APPLICATIONS = TOP / "tests/integration/sdk/celery/apps"
 INSTALLED = "/usr/bin/python3"
 NEWEST = str(TOP / "build/frameworks/celery/bin/python")
 MUSTER = "muster.broker://"

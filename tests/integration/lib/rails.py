@@ -29,5 +29,5 @@ def ruby_environment_or_skip(*gems: str, newer: bool = False) -> dict[str, str]:
 
 def copy_application(folder: pathlib.Path) -> pathlib.Path:
     """Copies the test application into `folder`, and returns the folder."""
-    shutil.copytree(TOP / "tests/integration/sdk/rails", folder, dirs_exist_ok=True)
+    shutil.copytree(TOP / "tests/integration/sdk/ruby/rails", folder, dirs_exist_ok=True)
     return folder

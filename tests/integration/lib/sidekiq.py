@@ -11,7 +11,7 @@ from lib import rails
 from lib.programs import Program, bin_folder, wait_for
 from lib.web import WebCase
 
-APPLICATIONS = rails.TOP / "tests/integration/sdk/sidekiq"
+APPLICATIONS = rails.TOP / "tests/integration/sdk/sidekiq/apps"
 NEWER_SENTRY = rails.TOP / "build/frameworks/rails/sentry"
 FROM_SIDEKIQ = rails.LIBRARY / "exe/muster-from-sidekiq"
 SIDEKIQ = ["ruby", "-rlogger", "-rsidekiq/cli", "-e", "Sidekiq::CLI.instance.tap(&:parse).run",

@@ -1,5 +1,6 @@
-"""Real web servers whose muster fails. Each serves an application of sdk/web_servers/, where
-GET /visit is a page without a job, and POST /visit?order=order-N submits one."""
+"""Real web servers whose muster fails. Each serves an application of
+sdk/cross_library/web_servers/, where GET /visit is a page without a job, and
+POST /visit?order=order-N submits one."""
 import contextlib
 import json
 import os
@@ -13,7 +14,7 @@ from lib import rails, sdk
 from lib.cluster import Cluster
 from lib.programs import bin_folder, free_ports, wait_for
 
-APPLICATIONS = sdk.TOP / "tests/integration/sdk/web_servers"
+APPLICATIONS = sdk.TOP / "tests/integration/sdk/cross_library/web_servers"
 DJANGO_PYTHON = sdk.TOP / "build/frameworks/python/bin/python"
 
 

@@ -15,7 +15,7 @@ from lib.programs import marked, wait_for
 from lib.sentry import start_fake_sentry
 from lib.web import WebCase
 
-FILES = pathlib.Path(__file__).resolve().parent / "typescript"
+FILES = pathlib.Path(__file__).resolve().parent / "apps"
 SECRET = "made-up-key-4711"
 GUIDE = (sdk.TOP / "docs/typescript.md").read_text(encoding="utf-8")
 SENTRY, = (text for _, text in FENCED.findall(GUIDE) if "Sentry.init" in text)

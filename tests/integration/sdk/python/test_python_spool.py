@@ -17,7 +17,7 @@ needs_frameworks = unittest.skipUnless(WITH_FRAMEWORKS.exists(), "frameworks.sh 
 
 class Spool(WebCase):
     def variables(self):
-        return {"PYTHONPATH": f"{TOP}/client/sdk/python:{HERE}/python:{HERE.parent}",
+        return {"PYTHONPATH": f"{TOP}/client/sdk/python:{HERE}/apps:{HERE.parents[1]}",
                 "MUSTER_URL": self.url, "MUSTER_SPOOL": str(self.cluster.folder / "spool")}
 
     def start_python(self, *words, python=sys.executable):

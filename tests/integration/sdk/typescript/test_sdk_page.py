@@ -23,7 +23,7 @@ OURS = {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
     "package.json": '{"type": "module"}',
     "tsconfig.json": json.dumps({"compilerOptions": COMPILER}),
-    "step-types.ts": (TOP / "tests/integration/sdk/typescript/step-types.ts").read_text("utf-8"),
+    "step-types.ts": (pathlib.Path(__file__).parent / "apps/step-types.ts").read_text("utf-8"),
     "orders.service.ts": "export declare class OrdersService {"
                          " export(year: number): Promise<{ url: string }> }",
     "worker.ts": "".join(f'export * from "./{name}.js";\n'

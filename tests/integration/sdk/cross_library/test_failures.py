@@ -18,7 +18,7 @@ from lib.programs import wait_for
 from lib.sidekiq import SidekiqCase
 from lib.web import WebCase
 
-APPLICATION = sdk.TOP / "tests/integration/sdk/failures"
+APPLICATION = sdk.TOP / "tests/integration/sdk/cross_library/failures"
 WITH_DJANGO = sdk.TOP / "build/frameworks/python/bin/python"
 GEM = "gems/gateway-1.0.0/lib"
 LIBRARIES = {"gateway.py": "site-packages/gateway.py", "gateway.rb": f"{GEM}/gateway.rb",

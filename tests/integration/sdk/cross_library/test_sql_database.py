@@ -23,7 +23,7 @@ class SqlDatabase(Case):
         self.addCleanup(self.postgres.close)
         sdk.run_for_stdout(*self.cluster.broker_command(store=self.postgres.address), "--migrate")
         self.postgres.sql("CREATE ROLE stranger LOGIN")
-        self.app = shutil.copytree(TOP / "tests/integration/sdk/sql_database",
+        self.app = shutil.copytree(TOP / "tests/integration/sdk/cross_library/sql_database",
                                    self.cluster.folder / "app")
         self.environment = {
             "PGHOST": self.postgres.folder, "PGUSER": "muster", "PGDATABASE": "postgres",

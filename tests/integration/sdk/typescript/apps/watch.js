@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { closeStdin, openPage, runInBrowser, runPythonStep } from "../../../page/browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "../../../../page/browser.js";
 
 const folder = process.argv[2];
 const jobs = JSON.parse(process.argv[3]);

@@ -10,7 +10,7 @@ from lib.web import WebCase
 
 PAGE = (TOP / "docs/steps.md").read_text(encoding="utf-8")
 SAGA = FENCED.findall(PAGE.partition("## A whole saga")[2])[0][1]
-SERVICES = pathlib.Path(__file__).resolve().parent / "typescript/services.ts"
+SERVICES = pathlib.Path(__file__).resolve().parent / "apps/services.ts"
 PROGRAM = """import { configure } from "muster-jobs";
 import { work } from "muster-jobs/worker";
 import * as jobs from "./saga.js";

@@ -238,7 +238,7 @@ def write_bullmq_project(project):
 def build_standalone():
     """Builds with no muster to reach, and deletes all but the standalone folder."""
     if not (bullmq.MODULES / "bullmq").exists():
-        raise unittest.SkipTest("needs npm ci --prefix tests/integration/sdk/bullmq")
+        raise unittest.SkipTest("needs npm ci --prefix tests/integration/sdk/bullmq/apps")
     folder = pathlib.Path(os.environ[INSTALLED]).parent
     with tempfile.TemporaryDirectory(dir=folder) as project:
         write_bullmq_project(pathlib.Path(project))

@@ -241,7 +241,7 @@ class PublicNames(unittest.TestCase):
     maxDiff = None
 
     def test_the_pickles_and_parameters_of_each_release_still_work(self) -> None:
-        script = (SOURCE / "tests/integration/sdk/python/public_names.py").read_text()
+        script = (SOURCE / "tests/integration/sdk/python/apps/public_names.py").read_text()
         python = DJANGO_PYTHON if DJANGO_PYTHON.exists() else sys.executable
 
         def run(tree: pathlib.Path, mode: str, given: bytes = b"") -> bytes:

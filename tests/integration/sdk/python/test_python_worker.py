@@ -11,7 +11,7 @@ from lib.main import main
 from lib.pages import TOP
 from lib.programs import bin_folder, wait_for
 
-JOBS = pathlib.Path(__file__).resolve().parent / "python"
+JOBS = pathlib.Path(__file__).resolve().parent / "apps"
 ENVIRONMENT = {"PYTHONPATH": f"{TOP}/client/sdk/python:{JOBS}", "PYTHONDONTWRITEBYTECODE": "1"}
 WITH_SENTRY = TOP / "build/frameworks/python/bin/python"
 KINDS = "plain", "async", "decorated"

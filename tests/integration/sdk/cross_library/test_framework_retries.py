@@ -12,7 +12,7 @@ from lib.programs import bin_folder, wait_for
 from lib.released import SEVENTH, Mixed, build_release
 from lib.web import WebCase
 
-APPLICATION = sdk.TOP / "tests/integration/sdk/failures/retrying.rb"
+APPLICATION = sdk.TOP / "tests/integration/sdk/cross_library/failures/retrying.rb"
 POLLING_TASK = """
 from celery import Celery
 app = Celery("polling", broker="muster.broker://")
