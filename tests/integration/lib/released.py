@@ -37,6 +37,9 @@ SOURCE = pathlib.Path(__file__).resolve().parents[3]
 # What a release's tests of the libraries need of its source, apart from the libraries.
 TEST_SOURCE = ("proto/model", "proto/vectors", "proto/wire", "tests/integration/lib",
                "tests/integration/sdk")
+# Folders of tests/integration/sdk that the releases up to the seventh have under another name.
+FORMER_FOLDERS = {"bullmq/apps": "bullmq", "celery/apps": "celery_apps", "ruby/rails": "rails",
+                  "python/django_project": "django_project", "sidekiq/apps": "sidekiq"}
 # Runs in a release's source. Without optimization, it takes a third of the time, and precompiled
 # system headers save a quarter of the rest.
 RECIPE = """
@@ -186,6 +189,12 @@ def copy_library_tests(commit, todays_libraries):
     (folder / "client").mkdir(exist_ok=True)
     (folder / borrowed).symlink_to(SOURCE / borrowed)
     return folder
+
+
+def applications_in(tree, folder):
+    """Returns where a tree of copy_library_tests() has this folder of tests/integration/sdk."""
+    sdk = tree / "tests/integration/sdk"
+    return sdk / folder if (sdk / folder).exists() else sdk / FORMER_FOLDERS[folder]
 
 
 @functools.lru_cache

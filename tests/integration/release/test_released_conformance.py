@@ -60,8 +60,9 @@ class Conformance(unittest.TestCase):
             folder = copy_library_tests(commit, todays_libraries) / "tests/integration"
             if not todays_libraries:
                 crash_without_sigkill(folder)
+            [driver] = folder.glob("sdk/**/test_conformance.py")
             return subprocess.run(
-                [sys.executable, "-B", "-m", "unittest", "-v", *tests[commit]], cwd=folder / "sdk",
+                [sys.executable, "-B", "-m", "unittest", "-v", *tests[commit]], cwd=driver.parent,
                 env={**os.environ, "PYTHONPATH": str(folder), "MUSTER_BIN": str(programs),
                      **environment},
                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)

@@ -11,7 +11,8 @@ from lib.celery import CeleryCase
 from lib.conformance.outage import Gateway
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import FIFTH, Mixed, build_release, copy_library_tests, repeat_for_later_releases
+from lib.released import (FIFTH, Mixed, applications_in, build_release, copy_library_tests,
+                          repeat_for_later_releases)
 from lib.sdk import run_for_stdout
 from lib.sidekiq import SIDEKIQ, SidekiqCase
 
@@ -110,7 +111,7 @@ class Sidekiq(Waiting, SidekiqCase):
         self.use_sidekiq()
         paths = self.environment["RUBYLIB"].split(":")
         paths[paths.index(str(rails.LIBRARY / "lib"))] = f"{tree}/client/sdk/ruby/lib"
-        paths.append(f"{tree}/tests/integration/sdk/sidekiq")
+        paths.append(str(applications_in(tree, "sidekiq/apps")))
         self.environment.update(environment, RUBYLIB=":".join(paths))
         self.write_file("app.rb", self.APPLICATION)
 
@@ -155,7 +156,7 @@ start_flow(1)
 start_flow(2)"""
 
     def use_library(self, tree: pathlib.Path, environment: dict[str, str]) -> None:
-        path = f"{tree}/tests/integration/sdk/celery_apps:{tree}/client/sdk/python"
+        path = f"{applications_in(tree, 'celery/apps')}:{tree}/client/sdk/python"
         self.environment.update(environment, PYTHONPATH=path)
 
     def leave_jobs(self) -> None:
@@ -219,7 +220,7 @@ class Bullmq(Waiting, BullmqCase):
             library = self.folder / "node_modules/muster-jobs"
             shutil.rmtree(library)
             shutil.copytree(build_typescript_library(tree), library)
-        for script in tree.glob("tests/integration/sdk/bullmq/*.cjs"):
+        for script in applications_in(tree, "bullmq/apps").glob("*.cjs"):
             shutil.copy(script, self.folder)
 
     def leave_jobs(self) -> None:

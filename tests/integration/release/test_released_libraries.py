@@ -16,8 +16,9 @@ from lib.cluster import WORKER_READY
 from lib.conformance import cases, peers
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import (FIFTH, SOURCE, THIRD, copy_library_tests, prepare_subject, releases_since,
-                          repeat_for_later_releases, skip_unless_selected, unpack_commit_or_skip)
+from lib.released import (FIFTH, SOURCE, THIRD, applications_in, copy_library_tests,
+                          prepare_subject, releases_since, repeat_for_later_releases,
+                          skip_unless_selected, unpack_commit_or_skip)
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
@@ -63,9 +64,9 @@ class Upgrade(WebCase):
         self.muster("run-now", job)
         return self.wait_state(job, state)
 
-    def copy_application(self, name: str) -> None:
-        self.app = self.cluster.folder / name
-        shutil.copytree(self.tree(OLD) / "tests/integration/sdk" / name, self.app)
+    def copy_application(self, folder: str) -> None:
+        source = applications_in(self.tree(OLD), folder)
+        self.app = shutil.copytree(source, self.cluster.folder / source.name)
 
     # ---- the libraries' own jobs ----
 
@@ -126,7 +127,7 @@ class Upgrade(WebCase):
         def start_working(library: pathlib.Path) -> Program:
             return self.start_app_worker([library / "exe/muster", "work"],
                                          **{**environment, "RUBYLIB": str(library / "lib")})
-        self.copy_application("rails")
+        self.copy_application("ruby/rails")
         echo, flaky, mail, plain = self.run_for_json(["ruby", "-I", first / "lib", "-e",
                                                       self.ENQUEUE_ACTIVE_JOBS])
         worker = start_working(first)
@@ -179,7 +180,7 @@ print(json.dumps([[result.return_value, [error.exception_class_path for error in
                           "PYTHONDONTWRITEBYTECODE": "1"} for version in (self.first, self.second))
         manage = [DJANGO_PYTHON, "manage.py"]
         shell = [*manage, "shell", "--no-imports", "-c"]
-        self.copy_application("django_project")
+        self.copy_application("python/django_project")
         with open(self.app / "shop/tasks.py", "a", encoding="utf-8") as tasks:
             tasks.write(self.RESUMING_TASK)
         # The jobs are keyed by the ID of their task result.
