@@ -80,7 +80,7 @@ run_subject() {
     shift
     need $BUILD_PACKAGES $UNIT_PACKAGES $(subject_packages "$subject")
     case $subject in web | postgres | sdk) need_browser ;; esac
-    [ "$subject" != sdk ] || { need_npm $SDK && need_npm $BULLMQ_APPS; }
+    case $subject in release | sdk) need_npm $SDK && need_npm $BULLMQ_APPS ;; esac
     # Their tests also run, measure or pack the programs without sanitizers.
     case $subject in broker | docs | release | sdk | web) build_plain programs ;; esac
     configure_sanitized
