@@ -8,10 +8,10 @@ import shutil
 from lib import import_encodings
 from lib.cluster import Case
 from lib.imports import ImportCase
+from lib.kills import KILLS
 from lib.main import main
 from lib.programs import bin_folder, wait_for
 
-KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
 EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "docs/examples/csv-import"
 IMPORT = ("import", "--kind", "work")
 

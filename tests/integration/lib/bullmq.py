@@ -4,6 +4,7 @@ import pathlib
 import shutil
 from typing import Any
 
+from lib.notes import Notes
 from lib.programs import Program, bin_folder, wait_for
 from lib.sdk import TOP, pack_tarballs, run_for_stdout
 from lib.web import WebCase
@@ -15,7 +16,7 @@ TOKENS = {"operate": ["--role=operate"], "submit": ["--role=submit"],
           "manage": ["--role=submit", "--manage-queues", "--manage-schedules"]}
 
 
-class BullmqCase(WebCase):
+class BullmqCase(Notes, WebCase):
     kinds = {"other": "true"}
 
     def setUp(self) -> None:
@@ -81,16 +82,6 @@ class BullmqCase(WebCase):
         program = self.start_node(*ON_MUSTER, "shop.cjs", "eval", code, **more)
         self.assertEqual(program.wait(90), 0, program.log())
         return json.loads(program.out())
-
-    def notes(self, topic: str, folder: pathlib.Path | None = None) -> list[list[Any]]:
-        """Returns what the application has noted on a topic."""
-        lines = ((folder or self.folder) / "notes").read_bytes().split(b"\n")[:-1]
-        return [note[1:] for note in map(json.loads, lines) if note[0] == topic]
-
-    def await_notes(self, topic: str, count: int = 1) -> list[list[Any]]:
-        wait_for(lambda: len(self.notes(topic)) >= count,
-                 lambda: f"{count} notes on {topic}: {self.notes(topic)[-20:]}", 90)
-        return self.notes(topic)
 
     def children(self, application: Program) -> list[int]:
         """Returns the IDs of the application's processes of muster-worker that the broker knows."""

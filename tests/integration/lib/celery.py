@@ -1,6 +1,5 @@
 """The base class for tests that run a real Celery, on Redis or on muster with a `submit` token."""
 import contextlib
-import json
 import os
 import shlex
 import shutil
@@ -9,6 +8,7 @@ import subprocess
 import textwrap
 from typing import Any
 
+from lib.notes import Notes
 from lib.programs import Program, bin_folder, wait_for
 from lib.sdk import TOP
 from lib.web import WebCase
@@ -24,7 +24,7 @@ def kill_group(program: Program) -> None:
         os.killpg(program.pid, signal.SIGKILL)
 
 
-class CeleryCase(WebCase):
+class CeleryCase(Notes, WebCase):
     python = NEWEST
     kinds = {"other": "true"}
 
@@ -98,13 +98,3 @@ class CeleryCase(WebCase):
 
     def open_gate(self, name: str) -> None:
         (self.folder / name).touch()
-
-    def notes(self, topic: str) -> list[list[Any]]:
-        """Returns what the application has noted on a topic."""
-        lines = (self.folder / "notes").read_bytes().split(b"\n")[:-1]
-        return [note[1:] for note in map(json.loads, lines) if note[0] == topic]
-
-    def await_notes(self, topic: str, count: int = 1) -> list[list[Any]]:
-        wait_for(lambda: len(self.notes(topic)) >= count,
-                 lambda: f"{count} notes on {topic}: {self.notes(topic)[-20:]}", 90)
-        return self.notes(topic)

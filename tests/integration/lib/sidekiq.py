@@ -1,6 +1,5 @@
 """The base class for tests that run a real Sidekiq, on Redis or on muster. To try another version,
 put its Ruby on PATH, and the load path of its libraries into MUSTER_SIDEKIQ_LIBS."""
-import json
 import os
 import shlex
 import shutil
@@ -8,7 +7,8 @@ import subprocess
 from typing import Any
 
 from lib import rails
-from lib.programs import Program, bin_folder, wait_for
+from lib.notes import Notes
+from lib.programs import PATIENCE, Program, bin_folder, wait_for
 from lib.web import WebCase
 
 APPLICATIONS = rails.TOP / "tests/integration/sdk/sidekiq/apps"
@@ -18,7 +18,9 @@ SIDEKIQ = ["ruby", "-rlogger", "-rsidekiq/cli", "-e", "Sidekiq::CLI.instance.tap
            "--"]
 
 
-class SidekiqCase(WebCase):
+class SidekiqCase(Notes, WebCase):
+    notes_timeout = PATIENCE
+
     def use_sidekiq(self, *gems: str, newer: bool = True) -> None:
         """Chooses Sidekiq 7, or the installed one. Redis does not run until `start_redis`."""
         self.folder = self.cluster.folder
@@ -60,13 +62,3 @@ class SidekiqCase(WebCase):
     def write_file(self, name: str, text: str) -> None:
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_text(text + "\n")
-
-    def notes(self, topic: str) -> list[list[Any]]:
-        """Returns what the application has noted on a topic."""
-        lines = (self.folder / "notes").read_bytes().split(b"\n")[:-1]
-        return [note[1:] for note in map(json.loads, lines) if note[0] == topic]
-
-    def await_notes(self, topic: str, count: int = 1) -> list[list[Any]]:
-        wait_for(lambda: len(self.notes(topic)) >= count,
-                 lambda: f"{count} notes on {topic}: {self.notes(topic)[-20:]}")
-        return self.notes(topic)

@@ -1,20 +1,18 @@
 """Tests the PostgreSQL store with two brokers of one shard, of which one serves: what happens to
 jobs when that broker is killed or frozen, and when the database goes down."""
-import os
 import random
 import signal
 import time
 
 from lib import wire
 from lib.cluster import ANYWHERE, READY
-from lib.kills import choose_seed
+from lib.kills import KILLS, choose_seed
 from lib.main import main
 from lib.oracle import Oracle
 from lib.postgres_case import WORK, Shared, wait_for_beats
 from lib.programs import let_time_pass, quiet_time, wait_for
 from lib.submitter import Submitter
 
-KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
 STOPPED_S = 20 if KILLS > 10 else 4
 
 

@@ -2,7 +2,6 @@
 in the middle."""
 import itertools
 import json
-import os
 import random
 import re
 import threading
@@ -10,13 +9,11 @@ import time
 
 from lib import wire
 from lib.job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES, sample_flag_args
-from lib.kills import choose_seed
+from lib.kills import KILLS, choose_seed
 from lib.main import main
 from lib.postgres import Session
 from lib.postgres_case import FromSql
 from lib.programs import quiet_time, wait_for
-
-KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
 
 
 class Transactions(FromSql):

@@ -11,11 +11,10 @@ from lib import wire
 from lib.cluster import WORKER_READY, Case
 from lib.conformance import cases, peers
 from lib.conformance.checks import SUBJECTS, Checks, matches_pattern, setUpModule  # noqa: F401
+from lib.kills import KILLS
 from lib.main import main
 from lib.programs import free_ports, marked, wait_for
 from lib.web import WebCase
-
-KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
 
 
 class Scripted(Case, Checks):
