@@ -19,16 +19,9 @@ import packages
 import report
 import runs
 import servers
+from under_test import BUILD, DEADLINE_S, HERE, bench
 
-HERE = pathlib.Path(__file__).resolve().parent
-BUILD = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else pathlib.Path("build")
-DEADLINE_S = 100  # generous: the disk may be busy
 POSITIVE = r" +[\d.]*[1-9][\d.]* \|"  # a table's cell
-
-
-def bench(*options, data):
-    return [sys.executable, "-B", str(HERE / "bench.py"), "--build", str(BUILD),
-            "--data", str(data), *options]
 
 
 class Smoke(unittest.TestCase):

@@ -14,7 +14,7 @@ import cloud
 import report
 from bench import IN_MEMORY
 from lib.programs import wait_for
-from test_bench import BUILD, DEADLINE_S, bench
+from under_test import BUILD, DEADLINE_S, bench
 
 
 class Relay(unittest.TestCase):

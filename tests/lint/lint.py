@@ -44,6 +44,7 @@ CHECKS = {
     "sdk-cycles": library_layers.find_import_cycles,
     "python-private": python_style.find_private_access,
     "python-conditionals": python_style.find_nested_conditionals,
+    "test-imports": python_style.find_imported_tests,
     "ruby-rubocop": ruby.run_rubocop,
     "ruby-types": ruby.check_signatures,
     "musl": compilers.musl,

@@ -1,4 +1,4 @@
-"""Lint checks of the Python library that flake8 does not have."""
+"""Lint checks of the Python library and the tests that flake8 does not have."""
 import ast
 import sys
 
@@ -62,3 +62,20 @@ def find_nested_conditionals(tree):
                 continue
             if sum(isinstance(inner, ast.IfExp) for inner in ast.walk(node)) > 1:
                 yield Finding(path, node.lineno, "nested conditional expression; use `if`")
+
+
+def imported_names(node):
+    """Returns each part of the names in an import statement."""
+    names = [getattr(node, "module", None) or "", *(alias.name for alias in node.names)]
+    return ".".join(names).split(".")
+
+
+def find_imported_tests(tree):
+    for path in tree.named(".py"):
+        if not path.startswith("tests/") or "test_" not in tree.text(path):
+            continue
+        for node in ast.walk(ast.parse(tree.text(path))):
+            if isinstance(node, (ast.Import, ast.ImportFrom)) and any(
+                    name.startswith("test_") for name in imported_names(node)):
+                yield Finding(path, node.lineno, "imports a test file; move what they share into "
+                                                 "a module such as those in tests/integration/lib")

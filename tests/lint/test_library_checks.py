@@ -4,7 +4,7 @@ import tempfile
 import unittest
 
 from library_layers import PYTHON, TYPESCRIPT, find_import_cycles, find_upward_imports
-from python_style import find_nested_conditionals, find_private_access
+from python_style import find_imported_tests, find_nested_conditionals, find_private_access
 from sources import Tree
 
 
@@ -65,6 +65,13 @@ class Libraries(unittest.TestCase):
             find_nested_conditionals, PYTHON, "a.py", {},
             faults=["a if b else c if d else e", "f(a if b else c) if d else e"],
             allowed=["f(a if b else c, d if e else g)"])
+
+    def test_imported_tests(self):
+        self.assert_verdicts(
+            find_imported_tests, "tests/integration/", "web/test_a.py", {},
+            faults=["import test_b", "from test_b import Case", "from jobs.test_b import Case",
+                    "from jobs import test_b as b", "def f():\n from . import test_b"],
+            allowed=["from lib.web import WebCase", "import unittest", "'import test_b'"])
 
 
 if __name__ == "__main__":

@@ -3,7 +3,6 @@
 MUSTER_SEED repeats a run.
 """
 import contextlib
-import os
 import random
 
 from asgiref.sync import async_to_sync
@@ -15,9 +14,9 @@ from muster._django_integration import _warn_once_of_transaction
 from muster.testing import Fake
 from shop import tasks
 from shop.models import Order
+from shop.seed import SEED
 
 DATABASES = "default", "ledger"
-SEED = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
 
 
 class Planned(Exception):

@@ -22,7 +22,7 @@ from muster.testing import Fake
 from shop import tasks
 from shop.mail import reminders
 from shop.models import Order
-from shop.test_transactions import SEED
+from shop.seed import SEED
 
 OPTIONS = {
     "group_key": ["g", "none", "é" * 128, "é" * 129, "\0"], "ordered": [True, False],
