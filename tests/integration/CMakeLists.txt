@@ -98,7 +98,7 @@ function(muster_integration_test test path subjects)
                                 ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
   set(environment PYTHONPATH=set:${CMAKE_CURRENT_SOURCE_DIR} TEST_BUILD=set:${CMAKE_BINARY_DIR}
                   ${ARGN})
-  list(GET subjects -1 subject)
+  list(GET subjects -1 subject) # the second, if it has two
   if(name IN_LIST short_suite OR test MATCHES "^integration.conformance")
     list(APPEND environment PREFER_PLAIN_PROGRAMS=unset:)
   elseif(subject IN_LIST unsanitized_subjects OR name IN_LIST page_tests)
