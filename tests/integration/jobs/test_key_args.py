@@ -10,7 +10,7 @@ from lib.cluster import Case
 from lib.key_args import (CONFLICT, DUPLICATE, NEW, OTHER_JSON, SAME_JSON,
                           keyed_arg_pairs_with_outcomes)
 from lib.main import main
-from lib.released import FIRST, Mixed, releases_since, skip_unless_selected
+from lib.released import FIRST, WithMixed, releases_since, skip_unless_selected
 from lib.web import WebCase
 
 
@@ -102,11 +102,8 @@ class Ways(WebCase):
                 self.assertEqual(outcome_by_message(client, key, second, kind="other"), CONFLICT)
 
 
-class Releases(Case):
+class Releases(WithMixed, Case):
     broker_first = False
-
-    def make_cluster(self):
-        return Mixed()
 
     def submit_outcomes_in_release(self, commit, *submits):
         """Sends the submits to a broker of the release `commit`, or the current one for None, and

@@ -3,10 +3,10 @@ import json
 from typing import Any
 
 from lib import wire
-from lib.cluster import Case, Cluster
+from lib.cluster import Case
 from lib.main import main
 from lib.relay import Link
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, WithMixed
 
 ARGS = {"body": "x" * 200_000 + " needle"}
 
@@ -71,11 +71,9 @@ class Commands(Case):
             self.assert_whole_in_json(command.format(job=self.park_large(kind), kind=kind))
 
 
-class WithReleasedBroker(Commands):
+class WithReleasedBroker(WithMixed, Commands):
     broker_cuts_values = False
-
-    def make_cluster(self) -> Cluster:
-        return Mixed(FIFTH, old=["musterd"])
+    commit, old = FIFTH, ["musterd"]
 
 
 class MoreThanOneAnswer(Case):

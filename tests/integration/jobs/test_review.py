@@ -12,7 +12,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import PATIENCE
-from lib.released import SEVENTH, Mixed
+from lib.released import SEVENTH, WithMixed
 from lib.terminal import run_in_terminal
 
 QUESTION = "[y/N] "
@@ -107,9 +107,8 @@ class Options(ReviewCase):
         self.check_dry_run("cancelled", "delete", "delete", "--all")
 
 
-class WithReleasedBroker(ReviewCase):
-    def make_cluster(self):
-        return Mixed(SEVENTH, old=["musterd"])
+class WithReleasedBroker(WithMixed, ReviewCase):
+    commit, old = SEVENTH, ["musterd"]
 
     def test_whole_words_are_refused_but_a_dry_run_works(self):
         self.submit_reminders()

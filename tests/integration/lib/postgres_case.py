@@ -55,6 +55,9 @@ class Shared(Case):
         status, out, err = self.musterd("--migrate")
         self.assertIn("was prepared", out, f"status {status}: {err}")
 
+    def sql(self, text):
+        return self.postgres.sql(text, self.database)
+
     def musterd(self, *flags, store=None):
         """Adds the test's database to the flags."""
         return super().musterd(f"--store={store or self.cluster.settings['store']}",
@@ -118,9 +121,6 @@ class Moved(Shared):
         super().setUp()
         self.store = self.cluster.settings["store"]
 
-    def sql(self, text):
-        return self.postgres.sql(text, self.database)
-
     def restore(self, source, *flags, status=0):
         return self.run_musterd(f"--restore={source}", *flags, status=status, store=None)
 
@@ -154,9 +154,6 @@ class FromSql(Shared):
     def setUp(self):
         super().setUp()
         self.address = self.postgres.address_of(self.database)
-
-    def sql(self, text):
-        return self.postgres.sql(text, self.database)
 
     def open_session(self):
         session = Session(self.address)

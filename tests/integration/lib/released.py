@@ -222,6 +222,15 @@ class Mixed(Cluster):
                 *command[1:]]
 
 
+class WithMixed:
+    """A mixin for a Case, whose cluster is then Mixed(commit, old)."""
+
+    commit, old = None, ()
+
+    def make_cluster(self):
+        return Mixed(self.commit, self.old)
+
+
 if __name__ == "__main__":
     try:
         build_release(RELEASES[sys.argv[1].lower()])

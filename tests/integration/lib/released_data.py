@@ -3,7 +3,7 @@ from typing import Any
 
 from lib.cluster import Case
 from lib.programs import wait_for
-from lib.released import THIRD, Mixed
+from lib.released import THIRD, WithMixed
 
 OLD, NEW = frozenset(["musterd", "muster", "worker", "alerts"]), frozenset[str]()
 KINDS = {"work": "cat", "fail": "echo a line >&2; exit 3",
@@ -35,7 +35,7 @@ def keep_known_keys(found: Any, model: Any) -> Any:
     return found
 
 
-class Stored(Case):
+class Stored(WithMixed, Case):
     """One version stores something of every type, and the other version continues with that
     data."""
 
@@ -43,9 +43,6 @@ class Stored(Case):
     more_commands: tuple[str, ...] = ()
     broker_first = False
     maxDiff = None
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit)
 
     def start_and_fill_broker(self, version: frozenset[str]) -> None:
         """Stores the test data with this version's broker, and leaves the broker running."""

@@ -12,6 +12,7 @@ from lib.programs import bin_folder
 TOP = pathlib.Path(__file__).resolve().parents[3]
 LIBRARY = TOP / "client/sdk/typescript"
 PACKAGE = TOP / "client/package"
+DJANGO_PYTHON = TOP / "build/frameworks/python/bin/python"  # from frameworks.sh
 
 
 def skip_without_node_tools():

@@ -13,9 +13,9 @@ import urllib.request
 from lib import rails, sdk
 from lib.cluster import Cluster
 from lib.programs import bin_folder, free_ports, wait_for
+from lib.sdk import DJANGO_PYTHON
 
 APPLICATIONS = sdk.TOP / "tests/integration/sdk/cross_library/web_servers"
-DJANGO_PYTHON = sdk.TOP / "build/frameworks/python/bin/python"
 
 
 def puma(port):

@@ -91,9 +91,6 @@ class OwnRole(Shared):
 
 
 class FromSql(Told, OwnRole):
-    def sql(self, text):
-        return self.postgres.sql(text, self.database)
-
     def wait_sql_jobs_stopped(self, why):
         wait_for(lambda: why in self.cluster.muster("health").out, self.cluster.broker.log)
         self.assertIn("sql_jobs_stopped: ", self.muster("health", status=1).out)

@@ -8,15 +8,12 @@ from lib.keys import Keys
 from lib.main import main
 from lib.postgres_case import Shared
 from lib.programs import let_time_pass, wait_for
-from lib.released import FIFTH, SIXTH, Mixed, for_releases_since
+from lib.released import FIFTH, SIXTH, WithMixed, for_releases_since
 
 DIFFER = "standby_keys_differ"
 
 
-class PairKeys(Shared):
-    def make_cluster(self):
-        return Mixed()
-
+class PairKeys(WithMixed, Shared):
     def setUp(self):
         super().setUp()
         self.keys = Keys(self.cluster)

@@ -30,9 +30,6 @@ class Connected(Shared):
         return (f"postgresql://muster@127.0.0.1:{port}/{self.database}?gssencmode=disable"
                 f"&sslmode={sslmode}")
 
-    def sql(self, text):
-        return self.postgres.sql(text, self.database)
-
     def alter_system(self, name, value):
         self.sql(f"ALTER SYSTEM SET {name} = '{value}'")
         self.sql("SELECT pg_reload_conf()")

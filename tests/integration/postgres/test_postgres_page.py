@@ -19,9 +19,6 @@ PLACE = re.compile(r"SELECT muster\.submit\('order\.ship', (?:\?|%s|\$\{.*\})(?:
 
 
 class Page(PairCase):
-    def sql(self, text):
-        return self.postgres.sql(text, self.database)
-
     def code_blocks(self, language):
         return [text for _, one, text in BLOCK.findall(PAGE) if one == language]
 

@@ -3,14 +3,11 @@ has them."""
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres_case import Shared
-from lib.released import THIRD, Mixed
+from lib.released import THIRD, WithMixed
 from lib.stored_steps import WithSteps
 
 
-class Kept(WithSteps, Shared):
-    def make_cluster(self) -> Mixed:
-        return Mixed()
-
+class Kept(WithMixed, WithSteps, Shared):
     def test_after_a_takeover_and_on_a_new_host(self) -> None:
         self.cluster.start_broker()
         standby = self.start_standby()

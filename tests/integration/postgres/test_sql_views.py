@@ -34,9 +34,6 @@ class Views(Shared):
         super().setUp()
         self.cluster.settings["sql-views"] = KEPT
 
-    def sql(self, text):
-        return self.postgres.sql(text, self.database)
-
     def query_rows(self, text):
         return json.loads(self.sql(f"SELECT coalesce(json_agg(r), '[]') FROM ({text}) r"))
 

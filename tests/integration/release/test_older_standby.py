@@ -3,7 +3,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres_case import Shared
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, THIRD, Mixed, for_releases_since
+from lib.released import FIFTH, FOURTH, THIRD, WithMixed, for_releases_since
 
 FORMAT_5 = "limit", "set", "--queue=mail", "--concurrency=1"
 FORMAT_7 = "limit", "set", "--queue=mail", "--max-waiting=1000"
@@ -11,10 +11,7 @@ FORMAT_8 = "submit", "mail", "--on-failure=tell"
 FORMAT_10 = *FORMAT_8, "--handle-cancelled"
 
 
-class OlderStandby(Shared):
-    def make_cluster(self) -> Mixed:
-        return Mixed()
-
+class OlderStandby(WithMixed, Shared):
     def use_standby_and_schema_of(self, commit: str) -> None:
         self.postgres.sql("DROP SCHEMA muster, muster_views CASCADE", self.database)
         self.cluster.commit, self.cluster.old = commit, frozenset(["standby"])

@@ -13,8 +13,8 @@ from lib.cluster import Case
 from lib.job_options import sample_flag_args
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import (FIRST, FOURTH, NEWEST, SECOND, SIXTH, SOURCE, THIRD, Mixed, build_release,
-                          repeat_for_later_releases)
+from lib.released import (FIRST, FOURTH, NEWEST, SECOND, SIXTH, SOURCE, THIRD, WithMixed,
+                          build_release, repeat_for_later_releases)
 from lib.web_access import TokenCase
 
 PARTS = ("musterd", "worker", "muster", "scheduler", "monitor")
@@ -38,14 +38,11 @@ def setUpModule():
     build_release(NEWEST)  # In a clone without history, this skips the file.
 
 
-class MixedParts(Case):
+class MixedParts(WithMixed, Case):
     """Runs jobs through their life in a mixed cluster."""
 
     commit = FIRST
     broker_first = False
-
-    def make_cluster(self):
-        return Mixed(self.commit)
 
     def exercise_cluster(self):
         cluster = self.cluster
@@ -145,14 +142,11 @@ class PartsOfFourth(MixedParts):
 
 
 @repeat_for_later_releases("WebOf{}")
-class Web(TokenCase):
+class Web(WithMixed, TokenCase):
     """Tests muster web with a released broker. The first release has no muster web of its own."""
 
     commit = THIRD
     broker_first = False
-
-    def make_cluster(self):
-        return Mixed(self.commit)
 
     def start_web(self, *flags):
         self.cluster.start_broker()
@@ -179,13 +173,11 @@ class Web(TokenCase):
         self.assertEqual(([one["name"] for one in page["batches"]], page["next"]), (["web"], None))
 
 
-class Newer(Case):
+class Newer(WithMixed, Case):
     """Tests features that the first release does not know."""
 
     broker_first = False
-
-    def make_cluster(self):
-        return Mixed(FIRST)
+    commit = FIRST
 
     def test_orders(self):
         """Newer orders are not sent to the released broker."""
@@ -273,13 +265,11 @@ class Newer(Case):
         self.assertEqual(self.wait_state(job, "completed")["result"], 7)
 
 
-class Data(Case):
+class Data(WithMixed, Case):
     """Tests the data directory with the first releases, which lack some of its contents."""
 
     broker_first = False
-
-    def make_cluster(self):
-        return Mixed(FIRST)
+    commit = FIRST
 
     def test_after_a_crash(self):
         """The first two releases cannot read the write-ahead log, and refuse the data until the
@@ -352,14 +342,11 @@ class Data(Case):
         self.assertIn("newer version", older.log())
 
 
-class AnyRelease(Case):
+class AnyRelease(WithMixed, Case):
     """These cases hold whether or not the release knows the features that they use."""
 
     commit = FIRST
     broker_first = False
-
-    def make_cluster(self):
-        return Mixed(self.commit)
 
     def test_data(self):
         cluster = self.cluster

@@ -5,7 +5,7 @@ from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SIXTH, THIRD, Mixed, repeat_for_later_releases
+from lib.released import FIFTH, FOURTH, SIXTH, THIRD, WithMixed, repeat_for_later_releases
 from lib.released_data import COMMANDS_OF_SIXTH, LAST, NEW, OLD, Stored
 
 
@@ -142,7 +142,7 @@ class Format8(Format7):
     data_format = 8
 
 
-class Format10(Case):
+class Format10(WithMixed, Case):
     """The fourth release does not know these options, so it must never get them."""
 
     broker_first = False
@@ -150,9 +150,7 @@ class Format10(Case):
     COMMANDS = (("submit", "k", "--idempotency-key=k", "--idempotency-until=ended"),
                 *(("submit", "k", flag) for flag in FLAGS),
                 *(("defaults", "set", "--kind=k", flag) for flag in FLAGS))
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(FOURTH)
+    commit = FOURTH
 
     def test_requests_are_refused(self) -> None:
         self.cluster.old = frozenset(["musterd"])

@@ -5,7 +5,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIRST, SECOND, THIRD, Mixed
+from lib.released import FIRST, SECOND, THIRD, WithMixed
 
 OPTIONS = (["--group=g"], ["--group=g", "--ordered"], ["--unique=u"],
            ["--unique=u", "--unique-until=ended"], ["--unique=u", "--debounce=1h"],
@@ -17,12 +17,9 @@ QUESTIONS = (["limit", "list"], ["groups", "default"], ["list", "--group=g"],
              ["cancel", "--all", "--group=g"], ["batch", "list"], ["cancel", "--batch=b*"])
 
 
-class First(Case):
+class First(WithMixed, Case):
     commit = FIRST
     broker_first = False
-
-    def make_cluster(self):
-        return Mixed(self.commit)
 
     def test_clients_and_workers(self):
         cluster = self.cluster
@@ -132,11 +129,9 @@ class Second(First):
                 self.assertOldBrokerRefusesAfter(*words)
 
 
-class Third(Case):
+class Third(WithMixed, Case):
     broker_first = False
-
-    def make_cluster(self):
-        return Mixed(THIRD)
+    commit = THIRD
 
     def test_deleted_jobs(self):
         cluster = self.cluster

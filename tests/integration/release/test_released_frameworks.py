@@ -11,7 +11,7 @@ from lib.celery import CeleryCase
 from lib.conformance.outage import Gateway
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import (FIFTH, Mixed, applications_in, build_release, copy_library_tests,
+from lib.released import (FIFTH, WithMixed, applications_in, build_release, copy_library_tests,
                           repeat_for_later_releases)
 from lib.sdk import run_for_stdout
 from lib.sidekiq import SIDEKIQ, SidekiqCase
@@ -19,16 +19,13 @@ from lib.sidekiq import SIDEKIQ, SidekiqCase
 OLD, NEW = frozenset(["musterd", "muster", "web", "worker"]), frozenset[str]()
 
 
-class Waiting:
+class Waiting(WithMixed):
     """A subclass has `use_library`, `leave_jobs` and `finish_jobs`. Its jobs are ready, delayed, or
     between two tries, and some are in the spool if the framework supports that."""
 
     commit = FIFTH
     broker_first = False
     maxDiff = None
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit)
 
     def start_web(self, *flags: str) -> None:
         if self.cluster.broker:  # In setUp(), the version is not chosen yet.

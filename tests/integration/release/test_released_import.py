@@ -5,7 +5,7 @@ from lib.cluster import ANYWHERE, READY
 from lib.imports import ImportCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, repeat_for_later_releases
+from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, WithMixed, repeat_for_later_releases
 
 ROWS = 2500
 IMPORT = ("import", "--kind=work", "--then=report", "--max-rejected=2")
@@ -17,13 +17,11 @@ csv.field_size_limit(1 << 20)
 
 
 @repeat_for_later_releases("ResumedFrom{}")
-class Resumed(ImportCase):
+class Resumed(WithMixed, ImportCase):
     commit, with_bad_rows = SEVENTH, f"{CSV}short\n"
     broker_first = False
     cluster: Mixed
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit, old={"musterd", "import"})
+    old = ["musterd", "import"]
 
     def begin_and_upgrade(self, *words: str, max_payload: str | None = None) -> None:
         self.cluster.start_broker(max_payload=max_payload)

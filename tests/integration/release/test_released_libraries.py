@@ -19,10 +19,10 @@ from lib.programs import Program, bin_folder, wait_for
 from lib.released import (FIFTH, SOURCE, THIRD, applications_in, copy_library_tests,
                           prepare_subject, releases_since, repeat_for_later_releases,
                           skip_unless_selected, unpack_commit_or_skip)
+from lib.sdk import DJANGO_PYTHON
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
-DJANGO_PYTHON = SOURCE / "build/frameworks/python/bin/python"
 
 
 @repeat_for_later_releases("UpgradeFrom{}")

@@ -14,19 +14,15 @@ from lib.conformance.steps import RealCase
 from lib.main import main
 from lib.postgres_case import Shared
 from lib.programs import wait_for
-from lib.released import (FIFTH, FOURTH, SIXTH, THIRD, Mixed, copy_library_tests,
+from lib.released import (FIFTH, FOURTH, SIXTH, THIRD, WithMixed, copy_library_tests,
                           for_releases_since, prepare_subject, repeat_for_later_releases,
                           skip_unless_selected)
 
 __all__ = ["setUpModule"]
 
 
-class WithOld(RealCase):
+class WithOld(WithMixed, RealCase):
     commit = THIRD
-    old: tuple[str, ...] = ()
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit, self.old)
 
     def check_steps_demand_upgrade(self) -> None:
         for _, client in self.each_language():
@@ -116,11 +112,9 @@ class OldLibraries(RealCase):
             self.assertEqual(self.worker.stop(), 0)
 
 
-class WithRelease(RealCase):
+class WithRelease(WithMixed, RealCase):
     commit = FOURTH
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit, old=["musterd", "muster", "worker", "web"])
+    old = ["musterd", "muster", "worker", "web"]
 
 
 class OldPrograms(WithRelease):

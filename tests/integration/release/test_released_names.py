@@ -8,7 +8,7 @@ from typing import Any
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import FIFTH, Mixed, build_release, repeat_for_later_releases
+from lib.released import FIFTH, WithMixed, build_release, repeat_for_later_releases
 from lib.web import WebCase
 
 QUESTIONS = "list", "queues", "workers", "brokers", "health", "batch list", "schedule list"
@@ -36,11 +36,9 @@ def list_keys(value: Any, path: str) -> Iterator[str]:
 
 
 @repeat_for_later_releases("NamesOf{}")
-class Names(WebCase):
+class Names(WithMixed, WebCase):
     commit = FIFTH
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit, old=["musterd", "muster", "web", "worker"])
+    old = ["musterd", "muster", "web", "worker"]
 
     def test_commands_and_flags(self) -> None:
         released = set(list_flags(build_release(self.commit) / "build/bin"))

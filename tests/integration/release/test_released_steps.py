@@ -1,15 +1,14 @@
 """The first three releases know no steps. They open a store until it has its first step, and refuse
 it afterwards. Later ones share their steps with the current broker."""
 from lib.main import main
-from lib.released import FIRST, FOURTH, SECOND, THIRD, Mixed, repeat_for_later_releases
+from lib.released import FIRST, FOURTH, SECOND, THIRD, WithMixed, repeat_for_later_releases
 from lib.stored_steps import WithSteps
 
 OLD = frozenset(["musterd"])
 
 
-class Refused(WithSteps):
-    def make_cluster(self) -> Mixed:
-        return Mixed(FIRST)
+class Refused(WithMixed, WithSteps):
+    commit = FIRST
 
     def test_from_the_first_step_on(self) -> None:
         cluster = self.cluster
@@ -48,11 +47,8 @@ class Refused(WithSteps):
 
 
 @repeat_for_later_releases("KeptWith{}")
-class Kept(WithSteps):
+class Kept(WithMixed, WithSteps):
     commit = FOURTH
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit)
 
     def check_switch(self, writer: frozenset[str], reader: frozenset[str]) -> None:
         self.cluster.old = writer

@@ -3,7 +3,7 @@ import re
 
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import SEVENTH, Mixed
+from lib.released import SEVENTH, WithMixed
 from lib.web import WebCase
 from lib.web_access import TokenCase
 
@@ -91,9 +91,8 @@ class Tokens(KindsCase, TokenCase):
             self.assertNotIn("secret", self.ask("GET", path, **nightly).body)
 
 
-class ReleasedBroker(KindsCase):
-    def make_cluster(self):
-        return Mixed(SEVENTH, old=["musterd"])
+class ReleasedBroker(WithMixed, KindsCase):
+    commit, old = SEVENTH, ["musterd"]
 
     def test_everything_else_works(self):
         self.wait_state(self.submit("good"), "completed")

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
 from lib.programs import NO_QUARANTINE, wait_for
-from lib.released import FIFTH, Mixed, repeat_for_later_releases
+from lib.released import FIFTH, WithMixed, repeat_for_later_releases
 from lib.serve import SERVE
 from lib.web import WebCase
 
@@ -57,11 +57,9 @@ class Largest(LargeCase):
 
 
 @repeat_for_later_releases("PeersOf{}")
-class ReleasedPeers(Largest):
+class ReleasedPeers(WithMixed, Largest):
     commit = FIFTH
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit, old={"muster", "worker", "server", "scheduler"})
+    old = ["muster", "worker", "server", "scheduler"]
 
 
 class SmallSettings(Largest):

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from lib.main import main
 from lib.programs import wait_for
 from lib.relay import Link
-from lib.released import FIFTH, Mixed, repeat_for_later_releases
+from lib.released import FIFTH, WithMixed, repeat_for_later_releases
 from lib.shards import ShardsCase, shard_of
 from lib.web import Answer, WebCase
 
@@ -123,11 +123,9 @@ class Refusals(NoRoom):
 
 
 @repeat_for_later_releases("BrokerOf{}")
-class ReleasedBroker(Refusals):
+class ReleasedBroker(WithMixed, Refusals):
     commit = FIFTH
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit, old=["musterd"])
+    old = ["musterd"]
 
 
 class Order(NoRoom):

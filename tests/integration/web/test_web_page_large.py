@@ -6,10 +6,9 @@ import msgpack
 
 from lib import wire
 from lib.alerts import park_new_jobs
-from lib.cluster import Cluster
 from lib.main import main
 from lib.page import PageCase
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, WithMixed
 from lib.stepped_job import SteppedJob
 
 TEXT = "begin " + ("é😀 " + "x" * 693) * 300 + "end"
@@ -66,9 +65,8 @@ class Hidden(LargeCase):
         self.check_page("hidden")
 
 
-class WithReleasedBroker(LargeCase):
-    def make_cluster(self) -> Cluster:
-        return Mixed(FIFTH, old=["musterd"])
+class WithReleasedBroker(WithMixed, LargeCase):
+    commit, old = FIFTH, ["musterd"]
 
     def test_large_values(self) -> None:
         self.check_page("released")

@@ -5,7 +5,7 @@ import msgpack
 
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, WithMixed
 from lib.shards import ShardsCase
 from lib.web import WebCase
 from lib.web_access import TokenCase
@@ -70,9 +70,8 @@ class Shards(ShardsCase):
         self.assertEqual(self.get("/v1/jobs/count"), {"count": 2, "exact": False})
 
 
-class ReleasedBroker(WebCase):
-    def make_cluster(self):
-        return Mixed(FIFTH, old=["musterd"])
+class ReleasedBroker(WithMixed, WebCase):
+    commit, old = FIFTH, ["musterd"]
 
     def test_it_gives_whole_values_and_no_wrong_counts(self):
         self.post("/v1/jobs", {"kind": "other", "args": MAIL}, 201)

@@ -5,7 +5,7 @@ from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import PATIENCE, Program, bin_folder, let_time_pass
 from lib.relay import Link
-from lib.released import FIFTH, SIXTH, Mixed, repeat_for_later_releases
+from lib.released import FIFTH, SIXTH, WithMixed, repeat_for_later_releases
 
 LEASE_SECONDS = 3
 TRANSFER_SECONDS = LEASE_SECONDS + 1
@@ -121,11 +121,9 @@ class Probes(KeyCase):
         self.assertEqual((stats["frames_refused"], stats["frames_dropped"]), (0, 0))
 
 
-class ReleasedWorker(LinkCase):
+class ReleasedWorker(WithMixed, LinkCase):
     commit = FIFTH
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(self.commit, old=["released"])
+    old = ["released"]
 
     def setUp(self) -> None:
         super().setUp()

@@ -6,7 +6,7 @@ from lib.cluster import SMALL_PAYLOAD
 from lib.kills import KILLS, Kills
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from lib.released import FIFTH, SEVENTH, SIXTH, Mixed, for_releases_since
+from lib.released import FIFTH, SEVENTH, SIXTH, WithMixed, for_releases_since
 from lib.sdk import run_for_stdout
 
 COMMAND = "node_modules/muster-jobs/dist/cjs/bullmq/move/main.js"
@@ -339,10 +339,7 @@ class Move(MoveCase):
             self.assertNotIn("sesame", said)
 
 
-class OlderWeb(MoveCase):
-    def make_cluster(self):
-        return Mixed()
-
+class OlderWeb(WithMixed, MoveCase):
     def use_release(self, commit):
         self.cluster.commit, self.cluster.old = commit, {"web"}
         self.web.kill()

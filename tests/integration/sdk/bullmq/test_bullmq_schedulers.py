@@ -5,7 +5,7 @@ import json
 from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, WithMixed
 
 WEEK = 7 * 86_400_000
 MONDAY = 1578301200_000  # 2020-01-06T09:00:00Z
@@ -73,9 +73,8 @@ class Schedulers(BullmqCase):
             self.assertIn(text, answer.body)
 
 
-class OlderPrograms(BullmqCase):
-    def make_cluster(self):
-        return Mixed(FIFTH)
+class OlderPrograms(WithMixed, BullmqCase):
+    commit = FIFTH
 
     def restart(self, *old):
         self.cluster.old = frozenset(old)

@@ -3,7 +3,7 @@ from lib.conformance.checks import setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase, in_each_language, load_tests  # noqa: F401
 from lib.late_jobs import AGE_S, EXPIRED, HANDLED, ORDERED, check_late_jobs, late_jobs
 from lib.main import main
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, WithMixed
 
 
 def deliver(app: App, *lines: bytes) -> None:
@@ -81,9 +81,8 @@ class Expiry(OutageCase):
         self.assertIn(b'"expires_in":"1ms"', app.gateway.submits[-1][1][-1])
 
 
-class Released(OutageCase):
-    def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH, old=("musterd", "web"))
+class Released(WithMixed, OutageCase):
+    commit, old = FIFTH, ["musterd", "web"]
 
     @in_each_language
     def test_with_other_options_and_an_idle_worker(self, app: App) -> None:

@@ -13,7 +13,7 @@ from lib.conformance.outage import TIMEOUT_S, App, GatewayRequest, OutageCase, P
 from lib.conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import PATIENCE, wait_for
-from lib.released import FOURTH, Mixed
+from lib.released import FOURTH, WithMixed
 
 HUGE_RESERVE = "1000000GiB"
 
@@ -122,9 +122,8 @@ class Refusals(RefusalCase):
             self.assertIn(app.name, app.stored("parked"))
 
 
-class OldBroker(RefusalCase):
-    def make_cluster(self) -> Mixed:
-        return Mixed(FOURTH, old=["musterd"])
+class OldBroker(WithMixed, RefusalCase):
+    commit, old = FOURTH, ["musterd"]
 
     def test_an_option_that_it_does_not_know_holds_only_that_job(self) -> None:
         for app, process in self.start_apps():

@@ -15,11 +15,11 @@ from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.main import main
 from lib.page import PageCase
 from lib.programs import wait_for
+from lib.sdk import DJANGO_PYTHON
 from lib.sidekiq import SidekiqCase
 from lib.web import WebCase
 
 APPLICATION = sdk.TOP / "tests/integration/sdk/cross_library/failures"
-WITH_DJANGO = sdk.TOP / "build/frameworks/python/bin/python"
 GEM = "gems/gateway-1.0.0/lib"
 LIBRARIES = {"gateway.py": "site-packages/gateway.py", "gateway.rb": f"{GEM}/gateway.rb",
              "gateway.cjs": "node_modules/gateway/index.js"}
@@ -120,10 +120,10 @@ class Python(ConformanceWithTimeouts, WebCase):
 
 class Django(ConformanceWithTimeouts, WebCase):
     kind = "store.tasks.bill"
-    django = WITH_DJANGO, "-m", "django"
+    django = DJANGO_PYTHON, "-m", "django"
 
     def setUp(self):
-        if not WITH_DJANGO.exists():
+        if not DJANGO_PYTHON.exists():
             self.skipTest("tests/integration/sdk/frameworks.sh has not been run")
         super().setUp()
         self.install()

@@ -9,7 +9,7 @@ from lib.alerts import Alerts
 from lib.cluster import WORKER_READY
 from lib.main import main
 from lib.programs import bin_folder, wait_for
-from lib.released import SEVENTH, Mixed, build_release
+from lib.released import SEVENTH, Mixed, WithMixed, build_release
 from lib.web import WebCase
 
 APPLICATION = sdk.TOP / "tests/integration/sdk/cross_library/failures/retrying.rb"
@@ -97,9 +97,8 @@ class Rails(RailsCase):
         wait_for(lambda: self.json("queues")[0]["parked_per_s_1m"], "the rate of parked jobs")
 
 
-class MixedRails(RailsCase):
-    def make_cluster(self):
-        return Mixed(SEVENTH)
+class MixedRails(WithMixed, RailsCase):
+    commit = SEVENTH
 
     def switch_broker(self, old):
         self.cluster.broker.stop()

@@ -21,16 +21,16 @@ from lib.cluster import Case
 from lib.conformance.peers import Worker
 from lib.main import main
 from lib.programs import PATIENCE, alive, wait_for
+from lib.sdk import DJANGO_PYTHON
 
 JOBS = pathlib.Path(__file__).resolve().parent / "hung"
-WITH_FRAMEWORKS = sdk.TOP / "build/frameworks/python/bin/python"
 PYTHON = [sys.executable, "-B", JOBS / "jobs.py"]
-GEVENT = [WITH_FRAMEWORKS, "-Bm", "gevent.monkey", JOBS / "jobs.py"]
-DJANGO = [WITH_FRAMEWORKS, "-B", JOBS / "jobs.py", "django"]
+GEVENT = [DJANGO_PYTHON, "-Bm", "gevent.monkey", JOBS / "jobs.py"]
+DJANGO = [DJANGO_PYTHON, "-B", JOBS / "jobs.py", "django"]
 RUBY = ["ruby", "-I", sdk.TOP / "client/sdk/ruby/lib", JOBS / "jobs.rb"]
 REASONS = "timeout", "cancel", "drain"
 
-needs_frameworks = unittest.skipUnless(WITH_FRAMEWORKS.exists(),
+needs_frameworks = unittest.skipUnless(DJANGO_PYTHON.exists(),
                                        "tests/integration/sdk/frameworks.sh has not been run")
 
 

@@ -11,9 +11,9 @@ from lib.main import main
 from lib.pages import FENCED, TOP, Reader
 from lib.postgres import BINARIES, Postgres
 from lib.programs import wait_for
+from lib.sdk import DJANGO_PYTHON
 from lib.sentry import start_fake_sentry
 
-PYTHON = TOP / "build/frameworks/python/bin/python"
 DJANGO_5_PYTHON = TOP / "build/frameworks/django5/bin/python"
 PROJECT = pathlib.Path(__file__).parent / "django_project"
 LIBRARY = TOP / "client/sdk/python"
@@ -26,7 +26,7 @@ NOT_TO_IMPORT = {"script.py": "import muster\nfrom django.tasks import TaskResul
 
 
 class ProjectCase(unittest.TestCase):
-    python = PYTHON
+    python = DJANGO_PYTHON
 
     def setUp(self):
         self.reader = Reader()
@@ -218,7 +218,7 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
 
 
 if __name__ == "__main__":
-    if not PYTHON.exists():
+    if not DJANGO_PYTHON.exists():
         print("skipped: Django 6 is missing; sh tests/integration/sdk/frameworks.sh gets it")
         sys.exit(77)
     main()

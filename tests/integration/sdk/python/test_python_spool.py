@@ -8,11 +8,11 @@ import urllib.request
 from lib.main import main
 from lib.pages import TOP
 from lib.programs import marked, wait_for
+from lib.sdk import DJANGO_PYTHON
 from lib.web import WebCase
 
 HERE = pathlib.Path(__file__).resolve().parent
-WITH_FRAMEWORKS = TOP / "build/frameworks/python/bin/python"
-needs_frameworks = unittest.skipUnless(WITH_FRAMEWORKS.exists(), "frameworks.sh has not been run")
+needs_frameworks = unittest.skipUnless(DJANGO_PYTHON.exists(), "frameworks.sh has not been run")
 
 
 class Spool(WebCase):
@@ -131,7 +131,7 @@ class Spool(WebCase):
         for options in [], ["--preload"]:  # the delivery is a greenlet, or a real thread
             server = self.start_python("-m", "gunicorn", "--worker-class=gevent", *options,
                                        "--bind=127.0.0.1:0", "--no-control-socket",
-                                       "spooling:wsgi_app", python=WITH_FRAMEWORKS)
+                                       "spooling:wsgi_app", python=DJANGO_PYTHON)
             url = wait_for(lambda: re.search(r"Listening at: (\S+)", server.log()), server.log)[1]
             for _ in range(2):
                 urllib.request.urlopen(url, timeout=60).close()
@@ -141,7 +141,7 @@ class Spool(WebCase):
 
     @needs_frameworks
     def test_django(self):
-        self.assertIn("refused/", self.run_application("django_tasks", python=WITH_FRAMEWORKS))
+        self.assertIn("refused/", self.run_application("django_tasks", python=DJANGO_PYTHON))
 
 
 if __name__ == "__main__":

@@ -10,10 +10,10 @@ from lib.conformance.peers import Worker
 from lib.main import main
 from lib.pages import TOP
 from lib.programs import bin_folder, wait_for
+from lib.sdk import DJANGO_PYTHON
 
 JOBS = pathlib.Path(__file__).resolve().parent / "apps"
 ENVIRONMENT = {"PYTHONPATH": f"{TOP}/client/sdk/python:{JOBS}", "PYTHONDONTWRITEBYTECODE": "1"}
-WITH_SENTRY = TOP / "build/frameworks/python/bin/python"
 KINDS = "plain", "async", "decorated"
 CHECK_WORKER = """import muster
 def run(kind, **options):
@@ -54,13 +54,13 @@ class OneLoop(Case):
         self.run_python(CHECK_FAKE)
 
 
-@unittest.skipUnless(WITH_SENTRY.exists(), "tests/integration/sdk/frameworks.sh has not been run")
+@unittest.skipUnless(DJANGO_PYTHON.exists(), "tests/integration/sdk/frameworks.sh has not been run")
 class Sentry(Case):
     broker_first = False
 
     def setUp(self):
         super().setUp()
-        self.worker = Worker(self.cluster, [WITH_SENTRY, JOBS / "tracked.py"], **ENVIRONMENT)
+        self.worker = Worker(self.cluster, [DJANGO_PYTHON, JOBS / "tracked.py"], **ENVIRONMENT)
         self.assertIn("hello", self.worker.hello)
         self.ids = map(str, itertools.count())
 
