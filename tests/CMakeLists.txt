@@ -39,6 +39,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS integration/lib/r
 file(STRINGS integration/lib/released.py lines REGEX "^    \"[a-z]+\": \"[0-9a-f]+\",")
 string(TOUPPER "${lines}" releases)
 list(TRANSFORM releases REPLACE "^    \"([A-Z]+)\".*" "\\1")
+list(FIND releases SIXTH sixth)
+list(SUBLIST releases ${sixth} -1 since_sixth)
 
 foreach(folder lib unit fuzz core sim mutants integration power e2e demo lint schedule)
   add_subdirectory(${folder})

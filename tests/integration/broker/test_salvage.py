@@ -159,7 +159,7 @@ class Use(Salvaging):
                         {"mdb": with_block_zeroed(data, root, PAGE)},
                         {"mdb": data_file_with_corrupt_args(ready)}):
             self.write_store_files(**changed)
-            for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
+            for flags in (["--verify"], ["--compact"], []):
                 self.assertIn(advice, self.run_musterd(*flags, status=3))
 
     def test_so_does_a_broker_that_meets_the_damage_later(self):

@@ -34,7 +34,7 @@ class Timer(Files):
         self.assertLess(quiet_time() - began, 30)
         self.cluster.broker.kill()
         self.log.unlink()
-        self.musterd("--salvage")
+        self.run_musterd("--salvage")
         self.cluster.start_broker()
         self.assertEqual(self.job_ids(), [self.first, job])
 
@@ -49,10 +49,10 @@ class OlderCopy(Files):
         self.cluster.broker.kill()
         shutil.copy(copy, self.data_file)
         self.files = {file.name: file.read_bytes() for file in (self.data_file, self.log)}
-        for flags in ["--verify"], ["--compact"], self.cluster.broker_command()[1:]:
-            self.assertIn(problem, self.musterd(*flags, status=3))
+        for flags in ["--verify"], ["--compact"], []:
+            self.assertIn(problem, self.run_musterd(*flags, status=3))
         self.assert_original_files_in(self.cluster.data)
-        self.assertIn("may be lost: any change since", self.musterd("--salvage"))
+        self.assertIn("may be lost: any change since", self.run_musterd("--salvage"))
         self.log.write_bytes(self.files["data.wal"])  # as if the salvage was killed at its end
         self.cluster.start_broker()
 
@@ -93,13 +93,13 @@ class SpentLog(Files):
         return {file for file in self.cluster.data.iterdir() if b"ada@" in file.read_bytes()}
 
     def test_it_is_not_damage(self):
-        self.musterd("--verify")
+        self.run_musterd("--verify")
         self.cluster.start_broker()
         self.assertEqual(self.job_ids(), [self.first])
 
     def test_compact_erases_it(self):
         self.assertIn(self.log, self.files_with_erased_args())
-        self.musterd("--compact")
+        self.run_musterd("--compact")
         self.assertEqual(self.files_with_erased_args(), set())
 
 

@@ -291,7 +291,9 @@ class Case(unittest.TestCase):
 
     def musterd(self, *flags, program=None, **more):
         """Runs musterd to its end with only these flags, and returns (status, stdout, stderr)."""
-        answer = self.cluster.run_command([program or bin_folder() / "musterd", *flags], **more)
+        own_data = {"STATE_DIRECTORY": str(self.cluster.folder / "state")}  # if --data is missing
+        answer = self.cluster.run_command([program or bin_folder() / "musterd", *flags],
+                                          environment=own_data, **more)
         return answer.status, answer.out, answer.err
 
     def run_musterd(self, *flags, status=0, **settings):

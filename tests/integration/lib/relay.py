@@ -210,10 +210,12 @@ class Link:
             shut_down(source, sink)
 
     def _cut_if_hung(self, chunk: bytes, source: socket.socket, sink: socket.socket) -> bytes:
-        """Returns the part of a chunk that hang_connection() lets through."""
+        """Returns the part of a chunk that hang_connection() and redirect() let through."""
         with self._lock:
             if source in self._hung:
                 return b""
+            if source in self._ending:
+                self._hung.add(sink)  # This is the last chunk, so nothing may come back.
             if not self._hang_at or self._hang_at[0] not in chunk:
                 return chunk
             delivered = self._hang_at[1]
@@ -233,8 +235,8 @@ class Link:
 
 
 class TlsLink(Link):
-    """Terminates PostgreSQL's TLS as some managed databases do: in full records of 16 KiB. It is
-    never slow, because a TLS connection allows only one thread."""
+    """Terminates PostgreSQL's TLS as some managed databases do: in full records of 16 KiB. A TLS
+    connection allows only one thread, so this link cannot be slowed, stalled or hung."""
 
     def __init__(self, context: ssl.SSLContext) -> None:
         super().__init__()

@@ -53,9 +53,10 @@ class Deploys(DeployCase):
         self.save_file("ran", "")
         self.proxy = Link()
         self.addCleanup(self.proxy.close)
+        endpoint = self.proxy.to(f"tcp://{ADDRESS}:0")  # redirect() names the port.
         self.cluster.environment.update(
             PYTHONPATH=str(TOP / "client/sdk/python"), MUSTER_SPOOL=str(self.folder / "spool"),
-            MUSTER_URL=self.proxy.to(f"tcp://{ADDRESS}:0").replace("tcp:", "http:"))
+            MUSTER_URL=endpoint.replace("tcp:", "http:"))
 
     def ran(self):
         return (self.folder / "ran").read_text().split()
