@@ -86,10 +86,27 @@ static void defaults_need_the_newest_format_of_their_options(void **state)
     assert_int_equal(format_after_defaults(*state, two), 8);
 }
 
+static void check_key(const char *message, const char *field, int key)
+{
+    bool is_released = key <= 17 || (key >= 20 && key <= 27);
+    if (strcmp(message, "schedule") == 0 && !is_released && key < 64)
+        fail_msg("messages.def: give SCHEDULE's %s a key above 64. A schedule is stored as it was "
+                 "sent: after a rollback, a release would find key %d damaged.",
+                 field, key);
+}
+
+static void releases_know_or_ignore_each_key_of_a_schedule(void **state)
+{
+    (void)state;
+#define FIELD(message, key, kind, field, ...) check_key(#message, #field, key);
+#include "proto/wire/messages.def"
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_job_needs_the_newest_format_of_its_members),
+        cmocka_unit_test(releases_know_or_ignore_each_key_of_a_schedule),
         BOTH(defaults_need_the_newest_format_of_their_options)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
