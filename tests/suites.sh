@@ -85,6 +85,8 @@ run_subject() {
     case $subject in broker | docs | release | sdk | web) build_plain programs ;; esac
     configure_sanitized
     ninja -C build/sanitize
+    # Many of these tests run several releases at once, so three for each core would starve.
+    [ "$subject" != release ] || : "${CTEST_PARALLEL_LEVEL:=$((2 * $(nproc)))}"
     run_ctest build/sanitize -L "^$subject\$" "$@"
     summarize
 }
