@@ -21,6 +21,7 @@ def crc32c(data):
 
 class Start(Case):
     broker_first = False
+    musterd_timeout = 30
 
     def refused(self, status, *words, **settings):
         """A broker with these settings does not start, and says why."""

@@ -160,7 +160,7 @@ class Use(Salvaging):
                         {"mdb": data_file_with_corrupt_args(ready)}):
             self.write_store_files(**changed)
             for flags in (["--verify"], ["--compact"], []):
-                self.assertIn(advice, self.run_musterd(*flags, status=3))
+                self.assertIn(advice, self.run_musterd(*flags, status=3).printed)
 
     def test_so_does_a_broker_that_meets_the_damage_later(self):
         victim = filter_original_jobs(kind="remind")[500]
@@ -183,14 +183,15 @@ class Use(Salvaging):
         content = (backup / "backup.mdb").read_bytes().replace(args, with_bit_flipped(args, 3))
         (backup / "backup.mdb").write_bytes(content)
         self.write_store_files(mdb=None, wal=None)
-        self.assertIn("copy its backup.mdb", self.run_musterd("--restore", backup, status=3))
+        self.assertIn("copy its backup.mdb",
+                      self.run_musterd("--restore", backup, status=3).printed)
         self.salvage_and_check(mdb=content, wal=None)
         self.assertEqual(len(self.lost), 1)
 
     def test_an_intact_store_stays_as_it_is(self):
         self.salvage_and_check()
         self.assertIn("is not damaged", self.said)
-        self.assertIn("is in use", self.run_musterd("--salvage", status=3))
+        self.assertIn("is in use", self.run_musterd("--salvage", status=3).printed)
 
     def test_it_can_be_killed_at_any_step_and_run_again(self):
         self.write_store_files(
@@ -203,7 +204,7 @@ class Use(Salvaging):
                 pass
             run.signal(signal.SIGKILL)
             run.wait()
-        self.assertRegex(self.run_musterd("--salvage"), "REPORT")
+        self.assertRegex(self.run_musterd("--salvage").printed, "REPORT")
         self.run_musterd("--verify")
         self.assert_original_files_in(sorted(data.glob("damaged-*"))[-1])
         self.assertFalse((data / "salvaging").exists())
@@ -239,8 +240,8 @@ class LiveCopy(Salvaging):
         log = (self.cluster.data / "data.wal").read_bytes()
         self.cluster.broker.kill()
         self.write_store_files(mdb=b"".join(parts), wal=log)
-        self.assertIn("--salvage", self.run_musterd("--verify", status=3))
-        self.assertIn("may be lost", self.run_musterd("--salvage"))
+        self.assertIn("--salvage", self.run_musterd("--verify", status=3).printed)
+        self.assertIn("may be lost", self.run_musterd("--salvage").printed)
         self.run_musterd("--verify")
         self.cluster.start_broker()
         after = busy_store.read_contents(self.cluster)

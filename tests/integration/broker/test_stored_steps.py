@@ -16,7 +16,7 @@ class Kept(WithSteps):
         self.cluster.restart_broker()
         self.assertEqual(self.steps_by_queue(), self.before)
         self.cluster.broker.kill()
-        self.assertRegex(self.run_musterd("--verify"), r"step +15\n")
+        self.assertRegex(self.run_musterd("--verify").printed, r"step +15\n")
         self.run_musterd("--compact")
         self.cluster.start_broker()
         self.assert_steps_and_signals_kept()
@@ -37,8 +37,8 @@ class Kept(WithSteps):
         self.assertEqual(self.cluster.broker.stop(), 0)
         path = self.cluster.data / "data.mdb"
         path.write_bytes(path.read_bytes().replace(text, text.upper()))
-        self.assertIn("table step", self.run_musterd("--verify", status=3))
-        report = self.run_musterd("--salvage")
+        self.assertIn("table step", self.run_musterd("--verify", status=3).printed)
+        report = self.run_musterd("--salvage").printed
         self.run_musterd("--verify")
         self.cluster.start_broker()
         return report
@@ -65,7 +65,7 @@ class Kept(WithSteps):
         self.request_expecting_success(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
         self.cluster.broker.kill()
         (self.cluster.data / "data.wal").unlink()
-        self.assertIn("may be lost: any change since", self.run_musterd("--salvage"))
+        self.assertIn("may be lost: any change since", self.run_musterd("--salvage").printed)
         self.cluster.start_broker()
         self.assertEqual(self.steps_by_queue(), self.before)
         self.assertEqual(len(self.json("list", "--state=parked", "--text=salvaged")), 2)

@@ -50,9 +50,9 @@ class OlderCopy(Files):
         shutil.copy(copy, self.data_file)
         self.files = {file.name: file.read_bytes() for file in (self.data_file, self.log)}
         for flags in ["--verify"], ["--compact"], []:
-            self.assertIn(problem, self.run_musterd(*flags, status=3))
+            self.assertIn(problem, self.run_musterd(*flags, status=3).printed)
         self.assert_original_files_in(self.cluster.data)
-        self.assertIn("may be lost: any change since", self.run_musterd("--salvage"))
+        self.assertIn("may be lost: any change since", self.run_musterd("--salvage").printed)
         self.log.write_bytes(self.files["data.wal"])  # as if the salvage was killed at its end
         self.cluster.start_broker()
 

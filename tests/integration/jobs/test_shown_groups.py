@@ -219,7 +219,8 @@ class Shown(Asking, Case):
             if flags != ["--compact"]:
                 self.cluster.data = self.cluster.folder / "restored"
             self.run_musterd(*flags)
-            self.assertRegex(self.run_musterd("--verify"), "2 ready, 2 scheduled.*\n.*no problems")
+            self.assertRegex(self.run_musterd("--verify").out,
+                             "2 ready, 2 scheduled.*\n.*no problems")
             self.cluster.start_broker(restart_grace="1ms")
             self.admin = self.cluster.client()
             self.assertEqual(read_broker_state(), before)

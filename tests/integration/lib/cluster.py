@@ -33,10 +33,11 @@ HANDLERS = pathlib.Path(__file__).resolve().parents[1] / "handlers"
 
 
 class Answer:
-    """Exit status and output of a muster command."""
+    """Exit status and output of a command."""
 
     def __init__(self, command, status, out, err):
         self.command, self.status, self.out, self.err = command, status, out, err
+        self.printed = out + err
 
     def json(self):
         try:
@@ -257,6 +258,7 @@ class Case(unittest.TestCase):
 
     settings = {}
     broker_first = True
+    musterd_timeout = 60  # seconds for musterd() and run_musterd()
 
     def make_cluster(self):
         return Cluster()
@@ -293,16 +295,17 @@ class Case(unittest.TestCase):
         """Runs musterd to its end with only these flags, and returns (status, stdout, stderr)."""
         own_data = {"STATE_DIRECTORY": str(self.cluster.folder / "state")}  # if --data is missing
         answer = self.cluster.run_command([program or bin_folder() / "musterd", *flags],
-                                          environment=own_data, **more)
+                                          environment=own_data, timeout=self.musterd_timeout,
+                                          **more)
         return answer.status, answer.out, answer.err
 
     def run_musterd(self, *flags, status=0, **settings):
         """Runs a command such as --verify with the version and the settings of the cluster's
-        broker, and returns all that it has printed."""
+        broker, and returns its Answer."""
         command = self.cluster.placed("musterd", self.cluster.broker_command(**settings))
-        answer = self.cluster.run_command([*command, *flags], timeout=120)
+        answer = self.cluster.run_command([*command, *flags], timeout=self.musterd_timeout)
         self.assertEqual(answer.status, status, repr(answer))
-        return answer.out + answer.err
+        return answer
 
     def paste(self, command):
         """Runs in a shell what a program has told to type."""

@@ -122,7 +122,7 @@ class Moved(Shared):
         self.store = self.cluster.settings["store"]
 
     def restore(self, source, *flags, status=0):
-        return self.run_musterd(f"--restore={source}", *flags, status=status, store=None)
+        return self.run_musterd(f"--restore={source}", *flags, status=status, store=None).printed
 
     def restore_into_database(self, source, **more):
         return self.restore(source, f"--store={self.store}", **more)

@@ -85,7 +85,7 @@ class Stored(WithMixed, Case):
     def run_musterd_of_version(self, version: frozenset[str], *flags: str) -> str:
         """Runs a command such as --verify on the cluster's data, and returns its output."""
         self.cluster.old = version
-        return self.run_musterd(*flags)
+        return self.run_musterd(*flags).out
 
     def assert_data_intact(self, version: frozenset[str]) -> None:
         """Asserts that this version's running broker shows all the data, and that the jobs can

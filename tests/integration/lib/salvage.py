@@ -90,6 +90,7 @@ class Report:
 
 class Salvaging(Case):
     broker_first = False
+    musterd_timeout = 120
     settings = {"disk-reserve": "1MiB", "lease": "10m"}  # A raw worker sends no heartbeats.
 
     def write_store_files(self, **changed):
@@ -110,7 +111,7 @@ class Salvaging(Case):
     def salvage_and_check(self, **changed):
         """Salvages these files, starts the broker, and checks everything that always holds."""
         self.write_store_files(**changed)
-        self.said = self.run_musterd("--salvage")
+        self.said = self.run_musterd("--salvage").printed
         aside = self.cluster.data / "damaged-1"
         self.assert_original_files_in(aside if aside.exists() else self.cluster.data)
         self.assertEqual(aside.exists(), "may run again" in self.said)

@@ -48,7 +48,7 @@ class Kept(WithMixed, WithSteps, Shared):
         self.assertEqual(standby.wait(), 3)
         self.assertIn("cannot open the store", standby.log())
         cluster.old = frozenset(["musterd"])
-        self.assertIn("format 9", self.run_musterd(status=3))
+        self.assertIn("format 9", self.run_musterd(status=3).printed)
         self.run_musterd(data=cluster.folder / "new host", status=3)
         cluster.old = frozenset()
         cluster.start_broker()
@@ -59,7 +59,7 @@ class Kept(WithMixed, WithSteps, Shared):
         self.postgres.sql("UPDATE muster.log SET body = set_byte(body, 0, 255)"
                           " WHERE length(body) > 0", self.database)
         self.assertIn("written by a newer version",
-                      self.run_musterd(data=self.cluster.folder / "new host", status=3))
+                      self.run_musterd(data=self.cluster.folder / "new host", status=3).printed)
 
 
 if __name__ == "__main__":

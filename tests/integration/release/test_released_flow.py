@@ -94,14 +94,14 @@ class First(WithMixed, Case):
         jobs = [self.submit("k", "--queue=q", "--delay=1h"), self.submit("k")]
         cluster.broker.stop()
         cluster.old = ()
-        self.assertIn("no problems", self.run_musterd("--verify"))
+        self.assertIn("no problems", self.run_musterd("--verify").out)
         cluster.start_broker()
         for words in (*QUESTIONS, ["limit", "unset", "--queue=q"]):
             cluster.muster(*words)
         jobs.append(self.submit("k"))
         cluster.broker.stop()
         cluster.old = ("musterd",)
-        self.assertIn("no problems", self.run_musterd("--verify"))
+        self.assertIn("no problems", self.run_musterd("--verify").out)
         cluster.start_broker()
         self.assertEqual([job["id"] for job in self.json("list")], jobs)
         cluster.broker.stop()
@@ -113,9 +113,9 @@ class First(WithMixed, Case):
         self.muster(*words)
         self.cluster.broker.stop()
         self.cluster.old = ("musterd",)
-        self.assertRegex(self.run_musterd(status=3), r"newer version.*format 5")
+        self.assertRegex(self.run_musterd(status=3).err, r"newer version.*format 5")
         self.cluster.old = ()
-        self.assertIn("no problems", self.run_musterd("--verify"))
+        self.assertIn("no problems", self.run_musterd("--verify").out)
 
 
 class Second(First):

@@ -21,7 +21,7 @@ class Refused(WithMixed, WithSteps):
                          "wrong_state")
         cluster.broker.stop()
         cluster.old = OLD
-        self.assertIn("no problems", self.run_musterd("--verify"))
+        self.assertIn("no problems", self.run_musterd("--verify").printed)
 
         cluster.old = frozenset()
         cluster.start_broker()
@@ -32,18 +32,19 @@ class Refused(WithMixed, WithSteps):
         cluster.old = OLD
         for cluster.commit in FIRST, SECOND, THIRD:
             with self.subTest(release=cluster.commit):
-                self.assertRegex(self.run_musterd(status=3), r"newer version.*format 9")
+                self.assertRegex(self.run_musterd(status=3).printed, r"newer version.*format 9")
                 self.assertRegex(
-                    self.run_musterd(f"--restore={backup}", data=cluster.folder / "new", status=3),
+                    self.run_musterd(f"--restore={backup}", data=cluster.folder / "new",
+                                     status=3).printed,
                     r"newer version.*format 9")
         cluster.old = frozenset()
         cluster.start_broker()
         self.assert_steps_and_signals_kept()
         cluster.broker.kill()  # The last commits are now only in the write-ahead log.
         cluster.old = OLD
-        self.assertIn("newer version", self.run_musterd(status=3))
+        self.assertIn("newer version", self.run_musterd(status=3).printed)
         cluster.old = frozenset()
-        self.assertIn("no problems", self.run_musterd("--verify"))
+        self.assertIn("no problems", self.run_musterd("--verify").printed)
 
 
 @repeat_for_later_releases("KeptWith{}")
