@@ -8,8 +8,7 @@ from collections.abc import Callable
 
 import disk
 from broker import DATA, Killed
-from lib.released import (FIFTH, FIRST, FOURTH, RELEASES, SECOND, SIXTH, THIRD, build_release,
-                          releases_since)
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, build_release, releases_since
 from promises import Broken, Promise
 from session import Session
 from workload import TOP_LEVEL, Workload
@@ -20,8 +19,8 @@ MARK_BYTES = 16  # so many random bytes identify a value
 UPGRADES = {"upgrade-2": (FIRST, 2), "upgrade-3": (SECOND, 3), "upgrade-4": (SECOND, 4),
             "upgrade-5": (THIRD, 5), "upgrade-6": (THIRD, 6), "upgrade-9": (FOURTH, 9),
             "upgrade-10": (FIFTH, 10),
-            **{f"upgrade-10-{ordinal}": (commit, 10) for ordinal, commit in RELEASES.items()
-               if commit in releases_since(SIXTH)}}
+            **{f"upgrade-10-{ordinal}": (commit, 10)
+               for commit, ordinal in releases_since(SIXTH).items()}}
 
 
 def run_broker_with_workload(session: Session, steps: int) -> None:

@@ -64,17 +64,17 @@ done
 
 
 def releases_since(commit):
-    """Returns the commits of this release and all later ones."""
-    commits = list(RELEASES.values())
-    return commits[commits.index(commit):]
+    """Returns {commit: ordinal} for this release and all later ones."""
+    start = list(RELEASES.values()).index(commit)
+    return {later: ordinal for ordinal, later in list(RELEASES.items())[start:]}
 
 
 def repeat_for_later_releases(name):
     """Decorates a test class, and adds a subclass to its file for each release after its `commit`.
     In `name`, {} stands for the release's ordinal."""
     def decorate(case):
-        for ordinal, commit in RELEASES.items():
-            if commit in releases_since(case.commit)[1:]:
+        for commit, ordinal in releases_since(case.commit).items():
+            if commit != case.commit:
                 later = type(name.format(ordinal.title()), (case,),
                              {"commit": commit, "__module__": case.__module__})
                 setattr(sys.modules[case.__module__], later.__name__, later)
@@ -87,7 +87,7 @@ class for_releases_since:
     each later one. In `name`, {} stands for the release's ordinal."""
 
     def __init__(self, commit, name):
-        self.commits, self.name = releases_since(commit), name
+        self.releases, self.name = releases_since(commit), name
 
     def __call__(self, check):
         self.check = check
@@ -95,10 +95,9 @@ class for_releases_since:
 
     def __set_name__(self, case, attribute):
         setattr(case, attribute, self.check)
-        for ordinal, commit in RELEASES.items():
-            if commit in self.commits:
-                setattr(case, self.name.format(ordinal),
-                        lambda test, commit=commit: self.check(test, commit))
+        for commit, ordinal in self.releases.items():
+            setattr(case, self.name.format(ordinal),
+                    lambda test, commit=commit: self.check(test, commit))
 
 
 def run_checked(*command, **more):
