@@ -197,6 +197,9 @@ void app_reload_processes(struct app *a)
             p->outdated = true;
         else
             process_retire(p);
+        /* A failed start that is still ending says nothing about the new code. */
+        if (!p->greeted)
+            p->cause = CAUSE_UNNEEDED;
     }
 }
 

@@ -1,5 +1,6 @@
 """Tests --app, which runs many jobs in one process, and what happens to the jobs when that process
 misbehaves or is replaced."""
+import contextlib
 import os
 import pty
 import shlex
@@ -9,7 +10,7 @@ import socket
 from lib.app import APP, PYTHON, App
 from lib.cluster import SMALL_PAYLOAD, WORKER_READY
 from lib.main import main
-from lib.programs import CRASH_SIGNAL, marked, wait_for
+from lib.programs import CRASH_SIGNAL, alive, marked, wait_for
 
 
 class Updates(App):
@@ -394,6 +395,31 @@ class Replacing(App):
         self.assertEqual(self.show(plain)["result"]["pid"], old)
         self.assertEqual(self.show(saved)["result"]["job"]["checkpoint"], {"page": 7})
         self.wait_handled("end", str(old))
+
+    def assert_reload_survives_the_end_of(self, worker, pid):
+        """Pauses the worker, so that it learns of the process's end and of SIGHUP together."""
+        worker.signal(signal.SIGSTOP)
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+        wait_for(lambda: not alive(pid), "the broken code ends")
+        self.write_hello_file(kinds=["b"])
+        worker.signal(signal.SIGHUP)
+        worker.signal(signal.SIGCONT)
+        self.assert_completed_without_failures(self.submit_with_args(kind="b"))
+        self.assertNotIn("cannot be started", worker.log().rpartition(": reloading")[2])
+
+    def test_a_reload_while_refused_code_exits(self):
+        worker = self.start_app_worker()
+        self.write_hello_file(slots=0, stop_hook="never")
+        worker.signal(signal.SIGHUP)
+        self.assert_reload_survives_the_end_of(worker, int(self.wait_handled("stopping")[0][1]))
+
+    def test_a_reload_while_broken_code_loads(self):
+        worker = self.start_app_worker()
+        self.write_hello_file(gate="never")
+        worker.signal(signal.SIGHUP)
+        loading = int(self.wait_handled("start", count=2)[1][1])
+        self.assert_reload_survives_the_end_of(worker, loading)
 
     def test_a_process_that_asks_to_be_drained(self):
         self.start_app_worker()
