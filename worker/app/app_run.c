@@ -261,6 +261,7 @@ void run_withdraw_if_unstarted(struct app_run *r)
     if (!token_withdraw(r, format_token(r, token)))
         return;
     queue_stop_line(r, STOP_ABANDON);
+    r->job->withdrawn = true;
     run_release_unstarted(r->process->app, r);
 }
 

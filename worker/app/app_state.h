@@ -90,8 +90,7 @@ struct app_process {
     struct start_marks marks;
     struct idmap withdrawn; /* withdrawn jobs that it has yet to answer: run_key() -> cell */
     uint64_t ping_us;       /* when the unanswered ping was sent; 0: there is none */
-    bool frozen;            /* it gets no jobs, because its pong is overdue or has just come late */
-    bool just_withdrawn;    /* the last withdraw_check() has withdrawn jobs */
+    bool frozen;            /* it gets no jobs, because its pong is overdue */
     uint32_t slot_limit;    /* the most jobs that it gets after a withdrawal; 0: no limit */
     uint32_t prompt_pongs;  /* how many pings in a row it has answered promptly */
 

@@ -29,8 +29,7 @@ void withdraw_on_pong(struct app_process *p)
     if (p->prompt_pongs >= PROMPT_PONGS)
         p->slot_limit = 0;
     p->ping_us = 0;
-    /* Until the broker has stored the withdrawn jobs, later ones would overtake them. */
-    p->frozen = p->just_withdrawn;
+    p->frozen = false;
 }
 
 static void withdraw_unstarted_jobs(struct app_process *p)
@@ -42,7 +41,6 @@ static void withdraw_unstarted_jobs(struct app_process *p)
     count = before - p->run_count;
     if (!count)
         return;
-    p->just_withdrawn = true;
     /* With all its slots, a process whose every job blocks would get and lose the same jobs again
      * and again. */
     p->slot_limit = p->run_count ? p->run_count : 1;
@@ -53,9 +51,6 @@ static void withdraw_unstarted_jobs(struct app_process *p)
 
 void withdraw_check(struct app_process *p)
 {
-    p->just_withdrawn = false;
-    if (!p->ping_us)
-        p->frozen = false;
     if (p->marks.fd < 0 || p->frozen || p->stage >= APP_INTERRUPTED)
         return;
     if (ping_age_us(p) >= FROZEN_US) {

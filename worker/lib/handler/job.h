@@ -82,6 +82,7 @@ struct job {
     bool decided;
     bool no_room;    /* this machine had no process or descriptor left for it */
     bool lease_over; /* it did not begin: see job_may_begin() */
+    bool withdrawn;  /* it was taken back from a blocked process */
     uint8_t outcome; /* enum outcome */
     uint32_t run_us;
     uint32_t result_len;

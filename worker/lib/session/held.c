@@ -394,6 +394,8 @@ static void finished_run(struct worker_core *c, struct job *job)
                                          .outcome = job->outcome,
                                          .result = slice_of(job->result, job->result_len),
                                          .note = job->note});
+    if (job->withdrawn)
+        c->withdrawn_frame = c->results.next_number;
     job->fate = FATE_SETTLED;
     c->held_jobs--;
     learn_room(c, job);
@@ -441,6 +443,12 @@ static uint64_t prefetch(const struct worker_core *c)
     return min_u64(jobs, PREFETCH_MAX);
 }
 
+/* Until the broker has stored the withdrawn jobs, later ones would overtake them. */
+static bool has_unstored_withdrawal(const struct worker_core *c)
+{
+    return !results_empty(&c->results) && results_first(&c->results) <= c->withdrawn_frame;
+}
+
 uint32_t held_credit(const struct worker_core *c)
 {
     uint32_t slots = c->usable == UINT32_MAX ? c->who->slots : c->usable;
@@ -448,7 +456,7 @@ uint32_t held_credit(const struct worker_core *c)
     uint64_t mine = slots > c->elsewhere ? slots - c->elsewhere : 0;
     uint32_t room = c->room > c->abandoned ? c->room - c->abandoned : 0;
 
-    if (c->draining || !slots)
+    if (c->draining || !slots || has_unstored_withdrawal(c))
         return 0;
     /* not 0, because that would mean that the worker is draining */
     if (c->results.bytes + c->reports.over_bytes > c->results.window + BACKLOG_BYTES_MAX ||

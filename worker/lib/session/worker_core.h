@@ -117,6 +117,8 @@ struct worker_core {
     uint32_t elsewhere;    /* slots used by jobs of other brokers */
     uint32_t share;        /* slots reserved for this broker */
     uint32_t usable;       /* replaces who->slots in the credit; UINT32_MAX: it does not */
+    /* The number of the last result frame with a withdrawn job; 0: there was none. */
+    uint64_t withdrawn_frame;
     bool credit_told;
     struct unresponsive_processes unresponsive;
     uint32_t credit; /* the last one sent */

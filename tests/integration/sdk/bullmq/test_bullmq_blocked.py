@@ -4,10 +4,11 @@ import json
 import os
 import signal
 from typing import Any
+from unittest import mock
 
 from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.main import main
-from lib.programs import Program, let_time_pass, wait_for
+from lib.programs import Program, let_time_pass, preload, wait_for
 from lib.relay import Link
 
 # "work" has a worker as its child, and "app" has one as its parent.
@@ -72,6 +73,10 @@ class Blocked(BullmqCase):
         """The base class has a worker too."""
         wait_for(lambda: len(self.json("workers")) == count + 1, "the other workers have left")
 
+    def let_jobs_start_without_a_write(self) -> None:
+        """Free slots let the broker's mark cover all jobs."""
+        self.cluster.start_worker(kinds={"other": "true"}, name="idle", slots=400)
+
     def test_read_unread_and_half_written_jobs_go_to_another_worker(self) -> None:
         variants = [Variant(self, mode, [{"wait": "gate"}, {"block": "gate"}, {}, {}, {}, {}])
                     for mode in MODES]
@@ -114,10 +119,13 @@ class Blocked(BullmqCase):
             self.assertEqual(one.started(one.first), [*numbers, 2])
 
     def test_a_lone_worker_returns_its_jobs_once_and_keeps_their_order(self) -> None:
+        """A process that idles regains its slots, so the second job must not wait for the disk."""
+        self.let_jobs_start_without_a_write()
         jobs: list[dict[str, Any]] = [{"block": "first"}, {"block": "second"}, *[{}] * 10]
         variants = [Variant(self, mode, jobs) for mode in MODES]
         for one in variants:
             one.await_withdrawal()
+            self.wait_state(one.ids[1], "ready")
         (self.folder / "first").touch()
         for one in variants:
             one.await_starts(2)
@@ -128,6 +136,26 @@ class Blocked(BullmqCase):
             one.assert_each_ran_once()
             self.assertEqual(one.started(), list(range(12)), one.queue)
             self.assertEqual(one.first.log().count(RETURNING), 1)
+
+    def test_returned_jobs_keep_their_order_if_the_broker_stores_them_late(self) -> None:
+        hold = self.cluster.folder / "hold"
+        self.cluster.broker.stop()
+        with mock.patch.dict(self.cluster.environment,
+                             preload("hold_sync", HOLD_SYNC_FILE=str(hold))):
+            self.cluster.start_broker()
+        self.let_jobs_start_without_a_write()
+        variants = [Variant(self, mode, [{"block": "gate"}, *[{}] * 11]) for mode in MODES]
+        for one in variants:
+            one.await_starts(1)
+        hold.touch()
+        for one in variants:
+            one.await_withdrawal()
+        (self.folder / "gate").touch()
+        let_time_pass(2, "the slow commit")
+        hold.unlink()
+        for one in variants:
+            one.assert_each_ran_once()
+            self.assertEqual(one.started(), list(range(12)), one.queue)
 
     def test_started_jobs_end_as_usual_after_a_long_block(self) -> None:
         manual = Variant(self, "manual", [{}, {"block": "gate"}])
