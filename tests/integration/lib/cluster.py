@@ -10,10 +10,11 @@ import subprocess
 import tempfile
 import unittest
 import uuid
+from unittest import mock
 
 from lib import wire
 from lib.handler_log import read_log
-from lib.programs import NotReady, Program, bin_folder, marked, wait_for
+from lib.programs import NotReady, Program, bin_folder, marked, preload, wait_for
 
 READY = r"^musterd: ready frontend=(\S+) backend=(\S+) feed=(\S+)$"
 WORKER_READY = r"^muster-worker: ready name=(\S+) session=(\S+) slots=(\d+)$"
@@ -339,6 +340,19 @@ class Case(unittest.TestCase):
             seen.update(self.show(job))
             return seen["state"] in states and dict(seen)
         return wait_for(reached, lambda: f"{job} in {states}: {seen}", timeout)
+
+    def restart_broker_with_sync_hold(self) -> pathlib.Path:
+        """Returns a file. While it exists, the broker's syncs wait."""
+        hold = self.cluster.folder / "hold"
+        self.cluster.broker.stop()
+        with mock.patch.dict(self.cluster.environment,
+                             preload("hold_sync", HOLD_SYNC_FILE=str(hold))):
+            self.cluster.start_broker()
+        return hold
+
+    def let_jobs_start_without_a_write(self) -> None:
+        """Adds free slots, which let the broker's mark cover all jobs."""
+        self.cluster.start_worker(kinds={"other": "true"}, name="idle", slots=400)
 
     def wait_handled(self, *words, count=1, timeout=30):
         """Waits until the handlers' log has `count` lines that begin with these words."""

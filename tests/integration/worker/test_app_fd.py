@@ -4,11 +4,10 @@ import select
 import signal
 import socket
 import sys
-from unittest import mock
 
 from lib.cluster import WORKER_READY, Case
 from lib.main import main
-from lib.programs import bin_folder, let_time_pass, marked, preload, wait_for
+from lib.programs import bin_folder, let_time_pass, marked, wait_for
 from lib.relay import Link
 
 REPLY_ONCE = """
@@ -62,13 +61,8 @@ class Parent(Case):
         return [attempt["outcome"] for attempt in self.show(job)["attempts"]]
 
     def test_the_next_job_does_not_wait_until_a_result_is_on_disk(self) -> None:
-        hold = self.cluster.folder / "hold"
-        self.cluster.broker.stop()
-        with mock.patch.dict(self.cluster.environment,
-                             preload("hold_sync", HOLD_SYNC_FILE=str(hold))):
-            self.cluster.start_broker()
-        # Free slots let the broker's mark cover all jobs, so that starting one needs no write.
-        self.cluster.start_worker(kinds={"other": "true"}, slots=400)
+        hold = self.restart_broker_with_sync_hold()
+        self.let_jobs_start_without_a_write()
         for slots in 1, 100:
             queue = f"slots{slots}"
             self.start(slots=slots, queues=[queue])

@@ -4,11 +4,10 @@ import json
 import os
 import signal
 from typing import Any
-from unittest import mock
 
 from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.main import main
-from lib.programs import Program, let_time_pass, preload, wait_for
+from lib.programs import Program, let_time_pass, wait_for
 from lib.relay import Link
 
 # "work" has a worker as its child, and "app" has one as its parent.
@@ -73,10 +72,6 @@ class Blocked(BullmqCase):
         """The base class has a worker too."""
         wait_for(lambda: len(self.json("workers")) == count + 1, "the other workers have left")
 
-    def let_jobs_start_without_a_write(self) -> None:
-        """Free slots let the broker's mark cover all jobs."""
-        self.cluster.start_worker(kinds={"other": "true"}, name="idle", slots=400)
-
     def test_read_unread_and_half_written_jobs_go_to_another_worker(self) -> None:
         variants = [Variant(self, mode, [{"wait": "gate"}, {"block": "gate"}, {}, {}, {}, {}])
                     for mode in MODES]
@@ -138,11 +133,7 @@ class Blocked(BullmqCase):
             self.assertEqual(one.first.log().count(RETURNING), 1)
 
     def test_returned_jobs_keep_their_order_if_the_broker_stores_them_late(self) -> None:
-        hold = self.cluster.folder / "hold"
-        self.cluster.broker.stop()
-        with mock.patch.dict(self.cluster.environment,
-                             preload("hold_sync", HOLD_SYNC_FILE=str(hold))):
-            self.cluster.start_broker()
+        hold = self.restart_broker_with_sync_hold()
         self.let_jobs_start_without_a_write()
         variants = [Variant(self, mode, [{"block": "gate"}, *[{}] * 11]) for mode in MODES]
         for one in variants:
