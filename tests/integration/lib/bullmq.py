@@ -12,6 +12,7 @@ from lib.web import WebCase
 APPLICATIONS = TOP / "tests/integration/sdk/bullmq/apps"
 MODULES = APPLICATIONS / "node_modules"
 ON_MUSTER = ("--import", "muster-jobs/bullmq")
+STALLED = "job stalled more than allowable limit"
 TOKENS = {"operate": ["--role=operate"], "submit": ["--role=submit"],
           "manage": ["--role=submit", "--manage-queues", "--manage-schedules"]}
 

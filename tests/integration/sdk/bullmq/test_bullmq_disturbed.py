@@ -3,12 +3,11 @@ import collections
 import json
 import os
 
-from lib.bullmq import ON_MUSTER, BullmqCase
+from lib.bullmq import ON_MUSTER, STALLED, BullmqCase
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
 from lib.relay import Link
 
-STALLED = "job stalled more than allowable limit"
 LONG_LOCK = {"lockDuration": 300_000}
 
 

@@ -4,12 +4,14 @@ import contextlib
 import os
 import signal
 
-from lib.bullmq import BullmqCase
+from lib.bullmq import STALLED, BullmqCase
 from lib.kills import KILLS, Kills
 from lib.main import main
 from lib.programs import alive, wait_for
 
 ROUND = 20
+# A lost job may return just in time for the next kill. By default, BullMQ would then fail it.
+OPTIONS = {"concurrency": 8, "maxStalledCount": KILLS}
 TARGETS = ["broker", "child", "application", "process tree", "broker and application"]
 ADD = """await queue.addBulk([...Array(%d).keys()].map((n) => n + %d).map((data) =>
     ({ name: "gated", data, opts: { jobId: `job-${data}` } })))"""
@@ -39,7 +41,7 @@ class Killed(Kills, BullmqCase):
 
         if target in ("broker", "child"):
             return application
-        return self.start_worker({"concurrency": 8})
+        return self.start_worker(OPTIONS)
 
     def await_job_at_gate(self, gate, application):
         """Any of the jobs that wait will do. A given one may have gone to a killed process, and
@@ -54,7 +56,7 @@ class Killed(Kills, BullmqCase):
         gate = self.folder / "gate"  # job n waits while the file has at most n bytes
         gate.touch()
         self.processes = set()
-        application = self.start_worker({"concurrency": 8})
+        application = self.start_worker(OPTIONS)
         for number in range(KILLS):
             first = ROUND * number
             os.truncate(gate, first + self.chance.randrange(ROUND))
@@ -75,6 +77,17 @@ class Killed(Kills, BullmqCase):
         print(f"{len(self.notes('started'))} runs of {len(jobs)} jobs")
         self.verify_backup("backup")
 
+    def test_by_default_a_job_outlives_one_kill_of_its_application_but_not_two(self):
+        (self.folder / "gate").touch()
+        self.evaluate('await queue.add("gated", 0, { jobId: "g", attempts: 9 })')
+        application = self.start_worker()
+        for runs in 1, 2:
+            self.await_notes("started", runs)
+            application.signal_tree(signal.SIGKILL)
+            application = self.start_worker()
+        self.assertEqual(self.await_notes("failed"), [["g", STALLED]])
+        self.assertEqual(len(self.notes("started")), 2)
+
     def test_a_job_that_kills_its_process_is_parked_despite_a_high_max_stalled_count(self):
         self.evaluate('await queue.add("fatal", {}, { jobId: "f", attempts: 9 })')
         application = self.start_worker({"maxStalledCount": 9})
@@ -90,7 +103,7 @@ class Killed(Kills, BullmqCase):
         failed = self.evaluate('const job = await queue.getJob("f");'
                                "return [await job.getState(),"
                                "        job.stalledCounter, job.failedReason]")
-        self.assertEqual(failed, ["failed", 3, "job stalled more than allowable limit"])
+        self.assertEqual(failed, ["failed", 3, STALLED])
 
 
 if __name__ == "__main__":
