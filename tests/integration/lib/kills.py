@@ -26,6 +26,11 @@ class Kills:
             self.cluster.start_broker()
         self.client = self.cluster.client()
 
+    def limit_silence_to_the_lease(self) -> None:
+        """On a busy machine, a kill may look like a network stall. The workers of Sidekiq, Celery
+        and BullMQ would then keep their jobs for 90 s or more."""
+        self.cluster.environment["MUSTER_MAX_SILENCE"] = self.settings["lease"]
+
     def replace_broker(self) -> None:
         self.cluster.restart_broker()
 

@@ -18,6 +18,10 @@ ADD = """await queue.addBulk([...Array(%d).keys()].map((n) => n + %d).map((data)
 
 
 class Killed(Kills, BullmqCase):
+    def setUp(self):
+        super().setUp()
+        self.limit_silence_to_the_lease()
+
     def kill(self, number, application):
         """Returns the application that runs afterwards."""
         child = wait_for(lambda: self.children(application), "the child has joined")

@@ -47,6 +47,7 @@ class Flows(Kills, CeleryCase):
         return self.start_worker("-c", "4") if number % 5 > 2 else worker
 
     def test_each_flow_ends_or_is_parked_and_continues_after_a_retry(self):
+        self.limit_silence_to_the_lease()
         gate = self.folder / "gate"  # the middle step of a flow waits while it is this short
         gate.touch()
         worker = self.start_worker("-c", "4")

@@ -34,8 +34,7 @@ class Counted(Kills, SidekiqCase):
 
     def test_no_job_is_lost_and_no_retry_is_skipped(self):
         self.use_sidekiq()
-        # On a busy machine, a kill may look like a stall, which Sidekiq's workers sit out for 90 s.
-        self.environment["MUSTER_MAX_SILENCE"] = self.settings["lease"]
+        self.limit_silence_to_the_lease()
         gate = self.folder / "gate"
         gate.touch()
         self.run_ruby(f"(0...{JOBS}).each_slice(10) {{ Numbered.submit(_1, _1[0] % 3, at: "
