@@ -16,11 +16,9 @@
 
 #define PIECE_BYTES (1u << 20)
 
-int file_failed(char *why, size_t why_size, const char *what, const char *path)
+int file_error_of(int error_number)
 {
-    int saved = errno;
-    snprintf(why, why_size, "cannot %s %.180s: %s", what, path, strerror(saved));
-    switch (saved) {
+    switch (error_number) {
     case ENOSPC:
     case EDQUOT:
     case EFBIG:
@@ -29,12 +27,16 @@ int file_failed(char *why, size_t why_size, const char *what, const char *path)
     case EPERM:
     case EROFS:
         return MUSTER_EDENIED;
-    case ENOENT:
-    case ENOTDIR:
-        return MUSTER_ENOTFOUND;
     default:
         return MUSTER_EIO;
     }
+}
+
+int file_failed(char *why, size_t why_size, const char *what, const char *path)
+{
+    int saved = errno;
+    snprintf(why, why_size, "cannot %s %.180s: %s", what, path, strerror(saved));
+    return saved == ENOENT || saved == ENOTDIR ? MUSTER_ENOTFOUND : file_error_of(saved);
 }
 
 static struct disk disk_of(int rc, const struct statvfs *fs)

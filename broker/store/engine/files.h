@@ -36,8 +36,10 @@ struct disk file_disk(int fd);
 /* The filesystem of a folder. */
 struct disk folder_disk(const char *directory);
 
-/* Writes "cannot <what> <path>: <why>" for errno to `why`. Returns MUSTER_ENOSPACE for a full disk,
- * MUSTER_EDENIED, MUSTER_ENOTFOUND, or otherwise MUSTER_EIO. */
+/* Translates an errno value: MUSTER_ENOSPACE for a full disk, MUSTER_EDENIED, or MUSTER_EIO. */
+int file_error_of(int error_number);
+/* Writes "cannot <what> <path>: <why>" for errno to `why`. Returns MUSTER_ENOTFOUND if the path
+ * does not exist, and otherwise file_error_of(errno). */
 int file_failed(char *why, size_t why_size, const char *what, const char *path);
 /* Builds directory/name. Returns MUSTER_EINVAL if it is too long. */
 int file_path(char ret[FILE_PATH_BYTES], const char *directory, const char *name, char *why,

@@ -261,12 +261,6 @@ int lmdb_file_sync_directory(const char *directory, char *why, size_t why_size)
     return error;
 }
 
-/* Whether the error means a full disk, and not that preallocation is unsupported. */
-static bool is_full(int error)
-{
-    return error == ENOSPC || error == EDQUOT || error == EFBIG;
-}
-
 uint64_t lmdb_file_size(int data_fd, struct disk *ret_disk)
 {
     struct stat st;
@@ -281,7 +275,7 @@ uint64_t lmdb_file_grow(int data_fd, uint64_t bytes, struct disk *ret_disk)
         return size;
     /* posix_fallocate() would write zeros if the filesystem does not support preallocation. */
     if (fallocate(data_fd, 0, (off_t)size, (off_t)(bytes - size)) != 0) {
-        if (is_full(errno))
+        if (file_error_of(errno) == MUSTER_ENOSPACE) /* rather than unsupported */
             ret_disk->free = 0; /* a quota, or space that is reserved for metadata */
         return size;
     }

@@ -35,14 +35,7 @@ static int error_of(int rc)
         return MUSTER_EINVAL;
     case MDB_MAP_FULL:
     case MDB_TXN_FULL:
-    case ENOSPC:
-    case EDQUOT:
-    case EFBIG:
         return MUSTER_ENOSPACE;
-    case EACCES:
-    case EPERM:
-    case EROFS:
-        return MUSTER_EDENIED;
     case ENOMEM:
         return MUSTER_ENOMEM;
     case MDB_VERSION_MISMATCH:
@@ -56,7 +49,7 @@ static int error_of(int rc)
     case MDB_INCOMPATIBLE:
         return MUSTER_EDAMAGED;
     default:
-        return MUSTER_EIO;
+        return file_error_of(rc);
     }
 }
 
