@@ -9,7 +9,7 @@ from lib.main import main
 from lib.postgres import BINARIES
 from lib.postgres_case import STANDBY, FromSql
 from lib.programs import bin_folder, wait_for
-from lib.released import RELEASES, SECOND, SIXTH, build_release, for_releases_since, releases_since
+from lib.released import SECOND, SIXTH, build_release, for_releases_since, releases_since
 from lib.wire import SOURCE
 
 SUBMIT = "SELECT muster.submit('k')"
@@ -272,7 +272,7 @@ class SchemaFile(Empty):
         self.sql(f"SET ROLE broker; {text}")
         documented = self.dump_statements()
         self.assertIn("CREATE FUNCTION muster . submit (", "".join(documented))
-        for release in (None, *RELEASES):
+        for release in (None, *releases_since(SECOND)):
             with self.subTest(upgraded_from=release):
                 self.drop_muster_schemas()
                 if release:
