@@ -16,18 +16,11 @@ WELL = {"healthy": True, "reasons": []}
 class Health(Case):
     broker_first = False
 
-    def start_broker(self, environment=None, **settings):
-        """The environment is the broker's alone."""
-        before = dict(self.cluster.environment)
-        self.cluster.environment.update(environment or {})
-        self.cluster.start_broker(**settings)
-        self.cluster.environment = before
-
     def start_on_disk(self, commit_limit="1s", **settings):
         """A broker whose disk stands still while there is the file that this returns."""
         held = self.cluster.folder / "held"
-        self.start_broker(preloaded(os.environ["HOLD_SYNC"], HOLD_SYNC_FILE=str(held)),
-                          commit_limit=commit_limit, **settings)
+        environment = preloaded(os.environ["HOLD_SYNC"], HOLD_SYNC_FILE=str(held))
+        self.cluster.start_broker(environment=environment, commit_limit=commit_limit, **settings)
         return held
 
     def codes(self):
@@ -50,7 +43,7 @@ class Health(Case):
         return wait_for(newest, "an event")
 
     def test_healthy(self):
-        self.start_broker()
+        self.cluster.start_broker()
         monitor = self.cluster.start_muster("monitor", "--json", "monitor", "broker.stats")
         self.submit("nobody")
         self.assertEqual(self.muster("health").out, "healthy\n")
@@ -63,7 +56,7 @@ class Health(Case):
         return {one["code"]: one["text"] for one in self.json("health").get("warnings", [])}
 
     def test_queue_that_refuses_jobs(self):
-        self.start_broker(parked_bytes=1)
+        self.cluster.start_broker(parked_bytes=1)
         self.cluster.start_worker(kinds={"bad": "exit 65"}, queues=["mail"])
         self.submit("nobody")
         self.wait_state(self.submit("bad", "--queue=mail"), "parked")
@@ -81,7 +74,7 @@ class Health(Case):
     def check_retention_warning(self, setting, **limit):
         """The limit is too small for two jobs."""
         clock = Clock(self.cluster.folder / "clock", time.time())
-        self.start_broker(clock.environment(), retain_age="2d", **limit)
+        self.cluster.start_broker(environment=clock.environment(), retain_age="2d", **limit)
         meta = "--meta=" + "x" * 600
         for options in [], ["--retain-for=3d"], ["--retain-for=1d"]:
             self.finish_job(meta, *options)
@@ -109,12 +102,12 @@ class Health(Case):
 
     def test_no_scheduler(self):
         clock = Clock(self.cluster.folder / "clock", time.time() - 7200)
-        self.start_broker(clock.environment())
+        self.cluster.start_broker(environment=clock.environment())
         for name in "hourly", "paused":
             self.muster("schedule", "put", name, "--every=1h", "--kind=nobody")
         self.muster("schedule", "pause", "paused")
         self.cluster.broker.stop()
-        self.start_broker()
+        self.cluster.start_broker()
         self.assertRegex(self.warnings()["schedule_overdue"], "^schedule hourly is overdue by ")
         self.assertIn("warning: schedule_overdue: ", self.muster("health").err)
         self.cluster.start_muster("scheduler", "scheduler")
@@ -122,7 +115,7 @@ class Health(Case):
 
     def test_no_answer(self):
         """A broker that stands still is none: the connection alone says nothing."""
-        self.start_broker()
+        self.cluster.start_broker()
         self.cluster.broker.signal(signal.SIGSTOP)
         began = quiet_time()
         answer = self.muster("--json", "--timeout", "500ms", "health", status=4)
@@ -137,7 +130,7 @@ class Health(Case):
 
     def test_clock(self):
         clock = Clock(self.cluster.folder / "clock", time.time())
-        self.start_broker(clock.environment())
+        self.cluster.start_broker(environment=clock.environment())
         self.assertEqual(self.codes(), [])
         clock.set(time.time() - 7200)
         self.wait_code("clock_jumped")

@@ -10,7 +10,6 @@ import subprocess
 import tempfile
 import unittest
 import uuid
-from unittest import mock
 
 from lib import wire
 from lib.handler_log import read_log
@@ -97,10 +96,11 @@ class Cluster:
         flags = [f"--{key}={value}" for key, value in merged.items() if value is not None]
         return [bin_folder() / "musterd", *flags]
 
-    def start_broker(self, name="musterd", **settings):
-        """The first start uses free ports, later ones the same ports again."""
+    def start_broker(self, name="musterd", environment=None, **settings):
+        """The first start uses free ports, later ones the same ports again.
+        environment: additional variables for this broker alone."""
         def tried():
-            program = self.start(name, self.broker_command(**settings))
+            program = self.start(name, self.broker_command(**settings), environment)
             try:
                 return program, program.wait_ready(READY)
             except NotReady as error:
@@ -345,9 +345,7 @@ class Case(unittest.TestCase):
         """Returns a file. While it exists, the broker's syncs wait."""
         hold = self.cluster.folder / "hold"
         self.cluster.broker.stop()
-        with mock.patch.dict(self.cluster.environment,
-                             preload("hold_sync", HOLD_SYNC_FILE=str(hold))):
-            self.cluster.start_broker()
+        self.cluster.start_broker(environment=preload("hold_sync", HOLD_SYNC_FILE=str(hold)))
         return hold
 
     def let_jobs_start_without_a_write(self) -> None:
