@@ -469,6 +469,11 @@ uint32_t held_credit(const struct worker_core *c)
     return mine < room ? (uint32_t)mine : room;
 }
 
+bool held_credit_goes_first(const struct worker_core *c)
+{
+    return (c->who->no_prefetch || has_unstored_withdrawal(c)) && held_credit(c) < c->credit;
+}
+
 enum results_pace held_results_pace(const struct worker_core *c)
 {
     if (!prefetch(c))

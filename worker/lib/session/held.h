@@ -31,6 +31,9 @@ void held_cancel(struct worker_core *c, const struct msg_cancel *m);
 void held_abandon(struct worker_core *c, const struct msg_abandon *m);
 /* Returns the credit that the session should have now. */
 uint32_t held_credit(const struct worker_core *c);
+/* Whether a lower credit must precede the results, so that the broker does not refill the slots
+ * that they free. Otherwise it follows them, and so explains why jobs were returned. */
+bool held_credit_goes_first(const struct worker_core *c);
 /* Without prefetch, only a result brings the next job, so results must not wait for the broker's
  * disk. With prefetch they are batched, unless slots are free and jobs take long. */
 enum results_pace held_results_pace(const struct worker_core *c);

@@ -494,8 +494,7 @@ static void tick_serving(struct worker_core *c, uint64_t now)
         return;
     }
     send_reports(c, now); /* first, since a retry must not be durable without its checkpoint */
-    /* Otherwise a result would bring a job for a slot that the application has given up. */
-    if (c->who->no_prefetch && held_credit(c) < c->credit)
+    if (held_credit_goes_first(c))
         tell_credit(c);
     send_results(c);
     log_requests_answer(c, now);

@@ -72,18 +72,41 @@ static void messages_to_a_stalled_broker_are_bounded(void **state)
     rig_expect(&rig, "RESULTS 1025 hello=1 1025:completed 1026:completed\n");
 }
 
+/* In the other order, the broker would fill the slot that the result frees. */
+static void assert_credit_precedes_results(void)
+{
+    const char *credit;
+
+    rig_tick(&rig);
+    credit = strstr(rig.trace, "CREDIT");
+    assert_non_null(credit);
+    assert_non_null(strstr(credit, "RESULTS"));
+}
+
+static void start_one_job(void)
+{
+    rig_serve(&rig);
+    rig_jobs(&rig, 1, 1);
+    assert_true(rig_begin(&rig, 1));
+}
+
 static void a_result_does_not_free_a_slot_that_was_given_up(void **state)
 {
     (void)state;
     rig.who.no_prefetch = true;
-    rig_serve(&rig);
-    rig_jobs(&rig, 1, 1);
-    rig_do(&rig, 1, 1, QUICK_US);
+    start_one_job();
+    rig_end(&rig, 1, OUTCOME_COMPLETED, QUICK_US);
     rig.core.usable = 0;
-    rig_tick(&rig);
-    const char *credit = strstr(rig.trace, "CREDIT");
-    assert_non_null(credit);
-    assert_non_null(strstr(credit, "RESULTS"));
+    assert_credit_precedes_results();
+}
+
+static void a_withdrawn_job_does_not_free_its_slot_for_a_later_job(void **state)
+{
+    (void)state;
+    start_one_job();
+    rig.jobs[0]->withdrawn = true;
+    rig_end(&rig, 1, OUTCOME_RELEASED, 0);
+    assert_credit_precedes_results();
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
@@ -98,6 +121,7 @@ int main(void)
         TEST(with_prefetch_a_few_slow_results_are_sent),
         TEST(messages_to_a_stalled_broker_are_bounded),
         TEST(a_result_does_not_free_a_slot_that_was_given_up),
+        TEST(a_withdrawn_job_does_not_free_its_slot_for_a_later_job),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
