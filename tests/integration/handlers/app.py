@@ -81,8 +81,8 @@ def on_line(line):
         threading.Thread(target=run_scripted_job, args=(line, args), daemon=True).start()
 
 
-log_event("start", os.getpid())
 with open("hello.json", encoding="utf-8") as file:
+    log_event("start", os.getpid())  # From here on, a test may replace the file.
     HELLO = json.load(file)
 if PLACE.startswith("tcp://"):
     CHANNEL = socket.create_connection(PLACE[6:].rsplit(":", 1))

@@ -2,7 +2,7 @@
 import json
 
 from lib.cluster import HANDLERS, WORKER_READY, Case
-from lib.programs import bin_folder, wait_for
+from lib.programs import bin_folder, save_atomically, wait_for
 
 PYTHON = ["/usr/bin/python3", "-IS", str(HANDLERS / "app.py")]
 # `exit` keeps a shell as the parent.
@@ -12,7 +12,7 @@ APP = '--app=/usr/bin/python3 -IS "$HANDLERS/app.py"; exit $?'
 class App(Case):
     def write_hello_file(self, text=None, **more):
         line = {"hello": 1, "slots": 10, "kinds": ["a"], "later": True, **more}
-        (self.cluster.folder / "hello.json").write_text(text or json.dumps(line))
+        save_atomically(self.cluster.folder / "hello.json", text or json.dumps(line))
 
     def launch_worker(self, *flags, **more):
         command = [bin_folder() / "muster-worker", "--broker", self.cluster.endpoints["backend"]]

@@ -56,6 +56,14 @@ def json_lines(text):
     return [json.loads(line) for line in text.split("\n")[:-1]]
 
 
+def save_atomically(path: pathlib.Path, text: str) -> None:
+    """Saves a file as many editors do: writes it under another name, and then renames it. A program
+    that reads it meanwhile gets the old text or the new one."""
+    draft = path.with_name(".saving")
+    draft.write_text(text)
+    draft.rename(path)
+
+
 def wait_for(condition, what, timeout=PATIENCE):
     """Waits until condition() is true, and returns its value. `what` names it in the error after
     the deadline. The CPU is for what is awaited: it pauses for twice the time that a look took,

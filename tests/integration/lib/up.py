@@ -1,12 +1,11 @@
 """`muster up` and `muster dev` in a test's folder, and an application for them."""
 import json
-import os
 import re
 import sys
 import urllib.request
 
 from lib.cluster import Case
-from lib.programs import bin_folder, marked, wait_for
+from lib.programs import bin_folder, marked, save_atomically, wait_for
 
 # An application that speaks the protocol of the worker's channel, with a thread for each job. A job
 # waits until the file named in its args exists, and can then submit another job over HTTP.
@@ -51,11 +50,9 @@ class UpCase(Case):
         self.url = None
 
     def save_file(self, name, text):
-        """Saves a file as many editors do: writes it under another name, and then renames it."""
         path = self.folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.with_name(".saving").write_text(text)
-        os.rename(path.with_name(".saving"), path)
+        save_atomically(path, text)
 
     def start_without_waiting(self, *words, before=(), **more):
         return self.cluster.start(f"{words[0]}-{self.cluster.started}",

@@ -5,7 +5,7 @@ import signal
 
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import save_atomically, wait_for
 
 READY = r"^muster scheduler: ready entries=(\d+)$"
 ENTRY = "{cron: '0 3 * * *', kind: work}"
@@ -23,10 +23,9 @@ class Host:
         self.program = None
 
     def write_schedules(self, *names, comment=""):
-        new = self.file.with_suffix(".new")
         entries = "".join(f"  {name}: {ENTRY}\n" for name in names)
-        new.write_text(f"{comment}schedules:\n{entries}" if names else "schedules: {}\n")
-        new.rename(self.file)
+        text = f"{comment}schedules:\n{entries}" if names else "schedules: {}\n"
+        save_atomically(self.file, text)
 
     def start(self, *names):
         """Starts the scheduler. If schedule names are given, the file is first rewritten with

@@ -8,7 +8,7 @@ import time
 from lib import wire
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import let_time_pass, quiet_time, wait_for
+from lib.programs import let_time_pass, quiet_time, save_atomically, wait_for
 from lib.schedule_broker import FULL, LATER, MISSED, ScheduleBroker
 
 READY = r"^muster scheduler: ready entries=(\d+)$"
@@ -23,11 +23,8 @@ class Scheduler(Case):
 
     def write(self, *entries, path=None):
         """One entry a word, `name: {...}`; the file gets them as an editor saves: by rename."""
-        path = path or self.file
-        new = path.with_suffix(".new")
-        new.write_text("schedules:\n" + "".join(f"  {one}\n" for one in entries) if entries
-                       else "schedules: {}\n")
-        new.rename(path)
+        lines = "".join(f"  {one}\n" for one in entries)
+        save_atomically(path or self.file, f"schedules:\n{lines}" if lines else "schedules: {}\n")
 
     def start(self, *words, wait=True, environment=None):
         self.names += 1

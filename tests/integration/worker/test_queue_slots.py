@@ -5,7 +5,7 @@ import signal
 
 from lib.cluster import WORKER_READY, Case
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import bin_folder, save_atomically, wait_for
 
 APP = '--app=exec /usr/bin/python3 -IS "$HANDLERS/app.py"'
 
@@ -18,7 +18,7 @@ class QueueSlots(Case):
 
     def write_hello(self, **more):
         line = {"hello": 1, "slots": 2, "kinds": ["a"], **more}
-        (self.cluster.folder / "hello.json").write_text(json.dumps(line))
+        save_atomically(self.cluster.folder / "hello.json", json.dumps(line))
 
     def wait_for_offered_slots(self, slots, queues, queue_slots):
         def offered_slots():
