@@ -101,6 +101,7 @@ class Crowds(Many):
             done = client.expect("DONE", timeout=20)
             if done.number - done.count <= seen < done.number:
                 seen = done.number
+                client.send("DONE_ACK", number=seen)  # The broker limits unacknowledged frames.
 
 
 if __name__ == "__main__":
