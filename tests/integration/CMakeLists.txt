@@ -161,11 +161,6 @@ foreach(path IN LISTS paths)
   muster_integration_file(${path})
 endforeach()
 
-set_tests_properties(integration.allocations PROPERTIES
-                     ENVIRONMENT COUNT_MALLOC=$<TARGET_FILE:count_malloc>)
-set_tests_properties(integration.health PROPERTIES ENVIRONMENT HOLD_SYNC=$<TARGET_FILE:hold_sync>)
-set_tests_properties(integration.salvage_headless PROPERTIES
-                     ENVIRONMENT PAGE_SIZE_LIBRARY=$<TARGET_FILE:page_size>)
 set_tests_properties(integration.zones PROPERTIES ENVIRONMENT ZONE_DUMP=$<TARGET_FILE:zone_dump>)
 # These compute instead of waiting, so each counts as two tests.
 set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 2)

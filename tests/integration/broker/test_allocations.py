@@ -1,7 +1,7 @@
 """The broker allocates no memory per job: its allocations, counted by a library that is preloaded.
 
 With AddressSanitizer malloc is another one: this runs the programs of $PLAIN_PROGRAMS, or those of
-the build if they have no sanitizer. $COUNT_MALLOC: the counting library.
+the build if they have no sanitizer.
 """
 import os
 import pathlib
@@ -10,7 +10,7 @@ import sys
 
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import preloaded, wait_for
+from lib.programs import preload, wait_for
 
 WARM_UP = 20_000
 JOBS = 120_000
@@ -48,11 +48,8 @@ class Allocations(Case):
     def test_none_per_job(self):
         # Default times: a lease that lapses would cost allocations, and be another test.
         self.cluster.settings = {}
-        preload = preloaded(os.environ["COUNT_MALLOC"], COUNT_MALLOC_FILE=str(self.counts))
-        self.cluster.environment.update(preload)
-        self.cluster.start_broker()
-        for name in preload:
-            del self.cluster.environment[name]
+        environment = preload("count_malloc", COUNT_MALLOC_FILE=str(self.counts))
+        self.cluster.start_broker(environment=environment)
         muster = self.cluster.muster_command()[0]
         self.cluster.start("worker", [muster, "bench-worker", self.cluster.endpoints["backend"],
                                       "1:100:1:1:1:0:0:0:0:bench.noop"])

@@ -1,13 +1,12 @@
 """muster health: each reason is provoked for real, but for a dispatcher that hangs, which only the
 core's own tests can make. A full disk is in test_disk_full.py."""
-import os
 import re
 import signal
 import time
 
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import json_lines, preloaded, quiet_time, wait_for
+from lib.programs import json_lines, preload, quiet_time, wait_for
 from lib.wall_clock import Clock
 
 WELL = {"healthy": True, "reasons": []}
@@ -19,7 +18,7 @@ class Health(Case):
     def start_on_disk(self, commit_limit="1s", **settings):
         """A broker whose disk stands still while there is the file that this returns."""
         held = self.cluster.folder / "held"
-        environment = preloaded(os.environ["HOLD_SYNC"], HOLD_SYNC_FILE=str(held))
+        environment = preload("hold_sync", HOLD_SYNC_FILE=str(held))
         self.cluster.start_broker(environment=environment, commit_limit=commit_limit, **settings)
         return held
 

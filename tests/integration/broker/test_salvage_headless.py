@@ -4,7 +4,7 @@ import os
 import struct
 
 from lib.main import main
-from lib.programs import preloaded
+from lib.programs import preload
 from lib.salvage import Salvaging
 
 
@@ -57,8 +57,7 @@ class Headless(Salvaging):
     def test_the_file_of_a_machine_with_larger_pages(self):
         for system, used in (16384, 16384), (65536, 32768):
             self.cluster.data = self.cluster.folder / f"pages-{system}"
-            self.cluster.environment.update(
-                preloaded(os.environ["PAGE_SIZE_LIBRARY"], PAGE_BYTES=str(system)))
+            self.cluster.environment.update(preload("page_size", PAGE_BYTES=str(system)))
             self.cluster.start_broker()
             self.cluster.client().submit("mail", [{}] * 300)
             self.assertEqual(self.lose_head_and_salvage()[0], used)
