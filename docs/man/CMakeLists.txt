@@ -58,7 +58,8 @@ foreach(page ${pages})
   string(REGEX REPLACE "\\.md$" "" name ${name})
   man_page(${page} ${name})
 endforeach()
-man_page(${PROJECT_SOURCE_DIR}/docs/exec.md muster-exec.7 "commands as handlers of muster's jobs"
+man_page(${PROJECT_SOURCE_DIR}/docs/reference/exec.md muster-exec.7
+         "commands as handlers of muster's jobs"
          "muster-worker(1), muster.yaml(5), libmuster(3), muster(1)")
 man_page(${PROJECT_SOURCE_DIR}/proto/PROTOCOL.md muster-protocol.7
          "what muster's programs say to each other"

@@ -1,4 +1,4 @@
-/* exec.h: the handler that runs a command, as described in docs/exec.md. */
+/* exec.h: the handler that runs a command, as described in docs/reference/exec.md. */
 #ifndef WORKER_EXEC_EXEC_H
 #define WORKER_EXEC_EXEC_H
 

@@ -1,5 +1,5 @@
 /* exec_outcome.h: sets the outcome of a job from the way its command ended, according to the table
- * in docs/exec.md. */
+ * in docs/reference/exec.md. */
 #ifndef WORKER_JOB_IO_EXEC_OUTCOME_H
 #define WORKER_JOB_IO_EXEC_OUTCOME_H
 

@@ -1,6 +1,6 @@
 /* report_lines.h: reads what a running command reports, on descriptor 3 (exec.c) or between its
- * answers (serve.c), as described in docs/exec.md. Invalid lines do not harm the job: its log
- * immediately says what was expected, once per rule. */
+ * answers (serve.c), as described in docs/reference/exec.md. Invalid lines do not harm the job: its
+ * log immediately says what was expected, once per rule. */
 #ifndef WORKER_JOB_IO_REPORT_LINES_H
 #define WORKER_JOB_IO_REPORT_LINES_H
 

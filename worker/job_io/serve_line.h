@@ -1,5 +1,5 @@
 /* serve_line.h: the lines between the worker and a process of --serve or --app, jobs and answers,
- * as described in docs/exec.md and proto/CHANNEL.md. Knows nothing about processes. */
+ * as described in docs/reference/exec.md and proto/CHANNEL.md. Knows nothing about processes. */
 #ifndef WORKER_JOB_IO_SERVE_LINE_H
 #define WORKER_JOB_IO_SERVE_LINE_H
 

@@ -1,5 +1,5 @@
 /* serve_outcome.h: sets the outcome of a job from what its process answered, according to the
- * tables in docs/exec.md. */
+ * tables in docs/reference/exec.md. */
 #ifndef WORKER_JOB_IO_SERVE_OUTCOME_H
 #define WORKER_JOB_IO_SERVE_OUTCOME_H
 

@@ -1,5 +1,5 @@
-/* serve.h: the handler that passes jobs to processes that stay, as described in docs/exec.md
- * ("Persistent handlers"). */
+/* serve.h: the handler that passes jobs to processes that stay, as described in
+ * docs/reference/exec.md ("Persistent handlers"). */
 #ifndef WORKER_SERVE_SERVE_H
 #define WORKER_SERVE_SERVE_H
 

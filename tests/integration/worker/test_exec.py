@@ -19,6 +19,7 @@ from lib.pages import matches_page
 from lib.programs import bin_folder, wait_for
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
+REFERENCE = "docs/reference/exec.md"
 SEE = """exec python3 -c '
 import json, os, sys
 print(json.dumps({"stdin": sys.stdin.read(), "cwd": os.getcwd(), "pgid": os.getpgid(0),
@@ -406,7 +407,7 @@ class Files(Case):
 
 
 class Examples(Case):
-    """Scripts of docs/exec.md."""
+    """Scripts of docs/exec.md and docs/reference/exec.md."""
 
     settings = {"heartbeat": "5s", "lease": "60s"}  # no job is lost by a busy worker
 
@@ -492,13 +493,14 @@ class Examples(Case):
             self.assertEqual(db.execute("SELECT * FROM report").fetchall(), [("a", 3, "of 3")])
 
     def test_progress_without_the_descriptor(self):
-        (self.cluster.folder / "report.py").write_text("import os\n" + self.example("control"))
+        (self.cluster.folder / "report.py").write_text(
+            "import os\n" + self.example("control", REFERENCE))
         self.cluster.start_worker(kinds={"report": "python3 report.py 3>&-"})
         job = self.json("submit", "report", "--wait")
         self.assertEqual(job["progress"]["percent"], 42)
 
     def test_the_period_of_a_report(self):
-        script = self.example("period") + 'echo "$begin $end"'
+        script = self.example("period", REFERENCE) + 'echo "$begin $end"'
         said = subprocess.run(["sh", "-euc", script], capture_output=True, text=True, check=True,
                               env={**os.environ, "MUSTER_NOMINAL_TIME": "2026-03-29T01:00:00Z"})
         self.assertEqual(said.stdout, "2026-03-29T00:00:00Z 2026-03-29T01:00:00Z\n")
@@ -512,7 +514,7 @@ class Examples(Case):
         self.json("submit", "file.digest", '{"path": "words.txt"}', "--wait")
         # tee passes a line on before it writes it to its file.
         wait_for(lambda: self.read("read") and '"ok"' in self.read("written"), "both lines")
-        read, written = self.example("job").split("\n\n")
+        read, written = self.example("job", REFERENCE).split("\n\n")
         self.assertTrue(matches_page(re.sub("\n *", "", read), self.read("read")),
                         self.read("read"))
         answer = json.loads(self.read("written").splitlines()[-1])
@@ -520,7 +522,7 @@ class Examples(Case):
                         answer)
 
     def test_reports_of_processes_that_stay(self):
-        lines = re.sub('"id":"[^"]*"', '"id":"%s"', self.example("reports"))
+        lines = re.sub('"id":"[^"]*"', '"id":"%s"', self.example("reports", REFERENCE))
         (self.cluster.folder / "reports.sh").write_text(f"""
             while read -r job; do
                 id=$(expr "$job" : '.*"id":"\\([^"]*\\)"')

@@ -1,5 +1,5 @@
-/* The contract with commands, one test a promise of docs/exec.md: how they end, what they write,
- * how they are stopped, and that nothing of them is left. */
+/* The contract with commands, one test a promise of docs/reference/exec.md: how they end, what
+ * they write, how they are stopped, and that nothing of them is left. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
