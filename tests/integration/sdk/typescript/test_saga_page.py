@@ -1,4 +1,4 @@
-"""Runs the whole saga of docs/steps.md with the real programs."""
+"""Runs the saga of docs/examples/saga with the real programs."""
 import pathlib
 import shutil
 
@@ -8,8 +8,8 @@ from lib.pages import FENCED, TOP
 from lib.programs import wait_for
 from lib.web import WebCase
 
-PAGE = (TOP / "docs/steps.md").read_text(encoding="utf-8")
-SAGA = FENCED.findall(PAGE.partition("## A whole saga")[2])[0][1]
+PAGE = (TOP / "docs/examples/saga/README.md").read_text(encoding="utf-8")
+SAGA = FENCED.findall(PAGE)[0][1]
 SERVICES = pathlib.Path(__file__).resolve().parent / "apps/services.ts"
 PROGRAM = """import { configure } from "muster-jobs";
 import { work } from "muster-jobs/worker";

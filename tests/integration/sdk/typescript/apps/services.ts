@@ -1,4 +1,4 @@
-// The services that the saga of docs/steps.md calls. Each notes its work in the file ORDER.notes,
+// The services that docs/examples/saga calls. Each notes its work in the file ORDER.notes,
 // and fails while the file ORDER.refuse names that work.
 import { appendFileSync, readFileSync } from "node:fs";
 
