@@ -1,5 +1,5 @@
 /* cron.h: a cron expression as sets of bits, and the local times that it names, without a time
- * zone. Pure, and without allocations. docs/scheduler.md explains the syntax. */
+ * zone. Pure, and without allocations. docs/reference/schedules.md explains the syntax. */
 #ifndef CLIENT_CRON_CRON_H
 #define CLIENT_CRON_CRON_H
 

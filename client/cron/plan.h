@@ -1,5 +1,5 @@
-/* plan.h: when a schedule is due: cron in a time zone, or an interval. docs/scheduler.md explains
- * how changes of the local clock are handled. Nothing here allocates memory. */
+/* plan.h: when a schedule is due: cron in a time zone, or an interval. Nothing here allocates
+ * memory. docs/reference/schedules.md explains how changes of the local clock are handled. */
 #ifndef CLIENT_CRON_PLAN_H
 #define CLIENT_CRON_PLAN_H
 

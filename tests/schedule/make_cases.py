@@ -11,9 +11,10 @@ With --ask EXPRESSION ZONE FROM it only prints what each library and the referen
 Where an expectation comes from, and who agrees:
 - The libraries compute each case without time zone first (column `civil`: those whose times are the
   same as the reference's). A case that none of them confirms is thrown out, and the run fails.
-- Where those times are in UTC is computed by reference.py from the rule in docs/scheduler.md, with
-  Python's zoneinfo; no library has just this rule. Column `zoned`: those that give the very same
-  instants when they are asked with the time zone. tests/schedule/differences.md has the others.
+- Where those times are in UTC is computed by reference.py from the rule in
+  docs/reference/schedules.md, with Python's zoneinfo; no library has just this rule. Column
+  `zoned`: those that give the very same instants when they are asked with the time zone.
+  tests/schedule/differences.md has the others.
 Zones are compiled from zones.zi, an extract of Debian's tzdata.zi, so that the table stays true
 when a government changes its mind.
 """

@@ -1,5 +1,5 @@
 """A slow and plain reference for schedules: which civil times an expression names, found by looking
-at one day after another, and where they are in UTC by the DST rule of docs/scheduler.md.
+at one day after another, and where they are in UTC by the DST rule of docs/reference/schedules.md.
 
 It shares nothing with client/scheduler: the expressions are read and the days are matched in
 another way, and zones come from Python's zoneinfo. Times are whole seconds: `utc` since
