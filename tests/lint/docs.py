@@ -143,7 +143,7 @@ ROLES = ("worker", "client", "monitor", "admin")
 
 def roles(tree):
     # RECEIVED(side, MESSAGE, taken by, event, worker, client, monitor, admin, WHOLE or ANY, ...)
-    table, page = "broker/run/in/received.def", "docs/security.md"
+    table, page = "broker/run/in/received.def", "docs/reference/security.md"
     gone = missing(tree, table, page)
     if gone:
         yield from gone

@@ -72,8 +72,9 @@ CLEAN = {
                                  "## See also\n\nmuster(1)\n",
     "broker/run/in/received.def": "RECEIVED(WORKER, HELLO, f, E, 1, 0, 0, 0, ANY, QUIET)\n"
                                "RECEIVED(CLIENT, HELLO, g, F, 0, 1, 0, 1, WHOLE, QUIET)\n",
-    "docs/security.md": "| message | worker | client | monitor | admin |\n|---|---|---|---|---|\n"
-                        "| `HELLO` | yes | all queues | - | all queues |\n",
+    "docs/reference/security.md": "| message | worker | client | monitor | admin |\n"
+                                  "|---|---|---|---|---|\n"
+                                  "| `HELLO` | yes | all queues | - | all queues |\n",
     "broker/package/etc/muster/musterd.yaml": "# How long\n#lease: 10s\n#data: /d\n",
     "worker/package/etc/muster/worker.yaml": "#slots: 4\n",
     "client/web/options.def": 'SETTING(max, "max", NUMBER, "9", 1, 9, 0, "N", "", "how many")\n',
@@ -403,7 +404,7 @@ class Lint(unittest.TestCase):
             self.assertFault("docs-links", "docs/page.md:4", text)
 
     def test_roles(self):
-        page = "docs/security.md"
+        page = "docs/reference/security.md"
         self.change(page, "| yes | all", "| - | all")
         self.assertFault("docs-roles", f"{page}:3", "HELLO is for [('admin', 'WHOLE')")
         self.change(page, "`HELLO`", "`HALLO`")

@@ -1,5 +1,5 @@
-"""Replaces the broker's key as docs/security.md describes, while jobs run. No peer may be locked
-out, no job lost, and none run twice."""
+"""Replaces the broker's key as docs/reference/security.md describes, while jobs run. No peer may
+be locked out, no job lost, and none run twice."""
 from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import wait_for
