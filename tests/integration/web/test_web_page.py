@@ -1,5 +1,6 @@
-"""Runs each example of docs/http.md unchanged, except for the port. An example that needs a missing
-program is skipped, with the reason."""
+"""Runs each example of docs/http.md, of its reference and of the reverse proxy recipe in
+docs/production.md unchanged, except for the port. An example that needs a missing program is
+skipped, with the reason."""
 import getpass
 import http.client
 import json
@@ -16,7 +17,10 @@ from lib.page import FOLDER, PageCase as InBrowser
 from lib.programs import bin_folder, wait_for
 from lib.web import Answer, WebCase
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/http.md"
+DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
+PROXY_RECIPE = re.search(r"^## Behind a reverse proxy\n.*?(?=^## |\Z)",
+                         (DOCS / "production.md").read_text(), re.M | re.S)[0]
+MANUAL = (DOCS / "http.md").read_text() + (DOCS / "reference/http.md").read_text() + PROXY_RECIPE
 EXAMPLE = re.compile(r"^<!-- tested: (\w+) -->\n```\w+\n(.*?)^```", re.M | re.S)
 
 # Wraps the browser example: it provides the page's elements, and prints what they show at the end.
@@ -45,7 +49,7 @@ class PageCase(WebCase):
              "bad": "exit 65"}
 
     def example_text(self, name):
-        text = dict(EXAMPLE.findall(PAGE.read_text()))[name]
+        text = dict(EXAMPLE.findall(MANUAL))[name]
         return text.replace("127.0.0.1:7680", f"{self.host}:{self.port}")
 
     def run_command(self, *words, **variables):
@@ -65,11 +69,10 @@ class PageCase(WebCase):
 
 class Examples(PageCase):
     def test_all_are_tested(self):
-        page = PAGE.read_text()
-        names = [name for name, _ in EXAMPLE.findall(page)]
-        self.assertEqual(len(names), len(re.findall(r"^```(?!console|yaml)\w+$", page, re.M)))
+        names = {name for name, _ in EXAMPLE.findall(MANUAL)}
+        self.assertEqual(len(names), len(re.findall(r"^```(?!console|yaml)\w+$", MANUAL, re.M)))
         named = re.findall(r"""["'](\w+)["']""", pathlib.Path(__file__).read_text())
-        self.assertLessEqual(set(names), set(named))
+        self.assertLessEqual(names, set(named))
 
     def test_curl(self):
         look, *events = self.run_shell_example("curl").splitlines()
@@ -85,7 +88,7 @@ class Examples(PageCase):
         self.assertEqual(self.wait_state(job, "completed")["result"], 6)
 
     def test_error(self):
-        self.assertIn(f"```\n{self.run_shell_example('error')}```", PAGE.read_text())
+        self.assertIn(f"```\n{self.run_shell_example('error')}```", MANUAL)
 
     def test_idempotency(self):
         first, again = (json.loads(self.run_shell_example("idempotency")) for _ in range(2))
@@ -105,14 +108,14 @@ class Examples(PageCase):
     def test_preview(self):
         args = {"to": "ada@example.com", "attachment": "JVBERi0xLjcK" * 100_000}
         self.post("/v1/jobs", {"kind": "mail", "args": args}, 201)
-        self.assertIn(f"```\n{self.run_shell_example('preview')}```", PAGE.read_text())
+        self.assertIn(f"```\n{self.run_shell_example('preview')}```", MANUAL)
 
     def test_bulk(self):
         for duplicate in (False, True):
             lines = [json.loads(line) for line in self.run_shell_example("bulk").splitlines()]
             self.assertEqual([line["line"] for line in lines], list(range(1, 1001)))
             self.assertEqual({line["duplicate"] for line in lines}, {duplicate})
-        shown = re.search(r'```\n(\{"line":1,.*\n)```', PAGE.read_text())[1]
+        shown = re.search(r'```\n(\{"line":1,.*\n)```', MANUAL)[1]
         self.assertEqual(json.loads(shown).keys(), lines[0].keys())
 
     @unittest.skipUnless(shutil.which("jq"), "jq is not installed")
@@ -252,7 +255,7 @@ class Proxies(PageCase):
 
     def start_web_under_path(self):
         """Starts muster web under a base path, with the flags from the manual. Returns a token."""
-        flags = re.search(r"`muster web (--tokens [^`]* --base-path (\S+))`", PAGE.read_text())
+        flags = re.search(r"`muster web (--tokens [^`]* --base-path (\S+))`", MANUAL)
         token = self.run_command("muster", "web", "token", "ann", "--role=operate",
                                  "--tokens=tokens")
         self.start_web(*flags[1].split())

@@ -21,7 +21,7 @@ WRITTEN = {
 MAX_ARGS = 256 << 10
 URL = "https://api.example.com/v2/customers/4711/invoices/2026-12/attachments"
 
-# The nginx configuration of docs/http.md, for serving muster web under a path.
+# The nginx configuration of docs/reference/http.md, for serving muster web under a path.
 NGINX = """
 user {user}; pid {folder}/nginx.pid; daemon off; master_process off; error_log stderr; events {{}}
 http {{
