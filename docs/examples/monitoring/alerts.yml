@@ -1,5 +1,5 @@
-# Alerts with the thresholds of docs/operations.md, which says what to do about each. They expect a
-# scrape and an evaluation every 10 s, as in prometheus.yml. `page` should wake somebody; `ticket` can wait until morning.
+# Alerts with the thresholds of docs/reference/health.md, which says what to do about each. They
+# expect a scrape and an evaluation every 10 s, as in prometheus.yml. `page` should wake somebody; `ticket` can wait until morning.
 groups:
   - name: muster
     rules:

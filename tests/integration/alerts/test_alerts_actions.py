@@ -227,7 +227,8 @@ class Actions(UpCase):
         self.paste(re.search(r"# (echo .*)", second)[1])
         self.assertIn("signed webhook", self.run_alerts("check", "alerts.yaml"))
 
-        shown = json.loads(re.search(r"```json\n(.*?)```", page, re.S)[1])
+        reference = (ROOT / "docs/reference/health.md").read_text()
+        shown = json.loads(re.search(r"```json\n(.*?)```", reference, re.S)[1])
         self.save_and_test_rule(webhook=self.webhook_url("200"))
         sent = json.loads(self.got.pop()[2])
         for part in (lambda m: m, lambda m: m["data"], lambda m: m["data"]["groups"][0]):
