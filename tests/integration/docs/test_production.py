@@ -1,8 +1,10 @@
 """Follows docs/production.md through deploys under traffic. The test takes the place of systemd,
-and runs the commands of the page's units and of its script."""
+and runs the commands of the page's units and of its script. Also restores that service by
+docs/backups.md."""
 import contextlib
 import http.client
 import os
+import pathlib
 import re
 import shlex
 import socket
@@ -19,6 +21,7 @@ from lib.programs import bin_folder, free_ports, wait_for
 from lib.up import UpCase
 
 PAGE = (TOP / "docs/production.md").read_text()
+BACKUPS = (TOP / "docs/backups.md").read_text()
 JOBS = """
 import os, time, muster
 
@@ -34,7 +37,8 @@ schedules: {of-NAME: {cron: "0 0 29 2 *", kind: jobs.release}}
 """
 LAUNCHER = f"#!{sys.executable}\nfrom muster.cli import main\nmain()\n"
 # Passes its arguments to the test, and exits with the status that the test sends back.
-SYSTEMCTL = '#!/bin/sh\necho "$@"\nread -r status\nexit "$status"\n'
+SYSTEMCTL = '#!/bin/sh\necho systemctl "$@"\nread -r status\nexit "$status"\n'
+RUNUSER = '#!/bin/sh\nshift 3\nexec "$@"\n'
 
 
 class Service:
@@ -49,16 +53,28 @@ class Service:
         self.unit.update(re.findall(r"^(\w+)=(.*)", text, re.M))
         self.reload_commands = re.findall(r"^ExecReload=(.*)", text, re.M)
 
-    def restart(self):
+    def variables(self):
+        file = pathlib.Path(self.unit["EnvironmentFile"].removeprefix("-"))
+        return dict(re.findall(r"(\w+)=(.*)", file.read_text())) if file.exists() else {}
+
+    def stop(self):
         if self.program:
             self.program.stop()
+        self.program = None
+        return 0
+
+    def restart(self):
+        self.stop()
+        return self.start()
+
+    def start(self):
         cluster = self.case.cluster
         address = str(cluster.folder / f"notify{cluster.started}")
         notices = self.case.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
         notices.bind(address)
         notices.setblocking(False)
         self.program = cluster.start(self.name, shlex.split(self.unit["ExecStart"]),
-                                     {"NOTIFY_SOCKET": address},
+                                     {**self.variables(), "NOTIFY_SOCKET": address},
                                      cwd=self.unit.get("WorkingDirectory", "/"))
 
         def outcome():
@@ -71,7 +87,7 @@ class Service:
     def reload(self):
         for command in self.reload_commands:
             words = shlex.split(command.replace("$MAINPID", str(self.program.pid)))
-            if self.case.cluster.start("reload", words).wait():
+            if self.case.cluster.start("reload", words, self.variables()).wait():
                 return 1
         return 0
 
@@ -79,12 +95,14 @@ class Service:
 class Production(UpCase):
     def setUp(self):
         super().setUp()
-        ports = free_ports(2)
-        self.listen, backend = f"127.0.0.1:{ports[0]}", f"tcp://127.0.0.1:{ports[1]}"
+        self.listen, *others = (f"127.0.0.1:{port}" for port in free_ports(3))
+        frontend, backend = (f"tcp://{address}" for address in others)
         self.url = f"http://{self.listen}"
         self.cluster.environment.update(MUSTERD_BACKEND=backend, MUSTER_BACKEND=backend,
+                                        MUSTERD_FRONTEND=frontend, MUSTER_BROKER=frontend,
                                         PYTHONPATH=f"{TOP}/client/sdk/python")
         self.save_program("bin/systemctl", SYSTEMCTL)
+        self.save_program("bin/runuser", RUNUSER)
         self.save_file("activate", self.block("ln -sfn"))
         for name in "41", "42":
             self.add_release(name, JOBS % name)
@@ -94,12 +112,14 @@ class Production(UpCase):
         self.services = {name: Service(self, name, text) for name, text in units.items()}
         self.assertEqual(self.services["muster"].restart(), 0)
 
-    def block(self, text):
+    def block(self, text, page=PAGE):
         """Returns the page's code block with this text, adapted to the test's folder and port."""
-        [code] = [code for _, code in FENCED.findall(PAGE) if text in code]
+        [code] = [code for _, code in FENCED.findall(page) if text in code]
         return (code.replace("/srv/shop", str(self.folder))
                 .replace("/usr/local/bin", shlex.quote(str(bin_folder())))
                 .replace("/var/lib/muster", f"{self.folder}/data")
+                .replace("/var/backups/muster", f"{self.folder}/backups")
+                .replace("/etc/default/muster", f"{self.folder}/default")
                 .replace("127.0.0.1:7680", self.listen))
 
     def save_program(self, name, text):
@@ -112,14 +132,21 @@ class Production(UpCase):
         self.save_file(f"releases/{name}/jobs.py", jobs)
         self.save_file(f"releases/{name}/muster.yaml", SETTINGS.replace("NAME", name))
 
+    def run_script(self, script, *args):
+        """Carries out the script's calls of systemctl, and returns its exit status."""
+        environment = {**self.cluster.environment,
+                       "PATH": f"{self.folder}/bin:{bin_folder()}:{os.defpath}"}
+        with subprocess.Popen(["sh", "-c", script, "sh", *args], cwd=self.folder, env=environment,
+                              text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+            for line in shell.stdout:
+                if line.startswith("systemctl "):
+                    _, verb, name = line.split()
+                    print(getattr(self.services[name], verb)(), file=shell.stdin, flush=True)
+        return shell.returncode
+
     def deploy(self, new, previous, status=0):
         command = self.block("sh activate").replace("42", "$1").replace("41", "$2")
-        with subprocess.Popen(["sh", "-c", command, "sh", new, previous], cwd=self.folder,
-                              env={"PATH": f"{self.folder}/bin:{os.defpath}"}, text=True,
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
-            for verb, name in map(str.split, shell.stdout):
-                print(getattr(self.services[name], verb)(), file=shell.stdin, flush=True)
-        self.assertEqual(shell.returncode, status)
+        self.assertEqual(self.run_script(command, new, previous), status)
 
     def start_traffic(self):
         """Returns a function that ends the traffic, and checks that every job has completed."""
@@ -171,6 +198,36 @@ class Production(UpCase):
             server.request("GET", "/v1/queues", headers=headers)
             return server.getresponse().status
 
+    def turn_on_tokens(self):
+        """Returns the application's token."""
+        self.assertEqual(self.run_script("set -e\n" + self.block("MUSTER_WEB_TOKENS=")), 0)
+        return self.services["shop-worker"].variables()["MUSTER_API_TOKEN"]
+
+    def test_turning_on_tokens(self):
+        self.assertEqual(self.status_of_queues(), 200)
+        token = self.turn_on_tokens()
+        self.assertEqual((self.status_of_queues(), self.status_of_queues(token)), (401, 200))
+
+    def test_tokens_still_work_after_a_restore(self):
+        token = self.turn_on_tokens()
+        files = self.folder / "data/tokens", self.folder / "data/token"
+        files[1].touch(0o600)  # muster up creates this file only for a public address.
+        if os.geteuid() == 0:
+            os.chown(files[1], 990, 990)
+
+        def owners_and_modes():
+            return [(file.stat().st_uid, file.stat().st_mode) for file in files]
+        before = owners_and_modes()
+        (self.folder / "backups").mkdir()
+        self.assertEqual(self.run_script('muster backup "$PWD/backups/sunday"'), 0)
+        script = re.sub(r"(stop|start) musterd", r"\1 muster", self.block("--restore", BACKUPS))
+        script = script.replace(" -o muster -g muster", "").replace("muster health", "")
+        self.services["shop-worker"].stop()
+        self.assertEqual(self.run_script("set -e\n" + script), 0)
+        self.assertTrue((self.folder / "data.old/data.mdb").exists())
+        self.assertEqual(owners_and_modes(), before)
+        self.assertEqual((self.status_of_queues(), self.status_of_queues(token)), (401, 200))
+
     def test_a_reload_revokes_the_last_token(self):
         service, file = self.services["muster"], self.folder / "data/tokens"
         self.cluster.environment["MUSTER_WEB_TOKENS"] = str(file)
@@ -210,7 +267,7 @@ class Production(UpCase):
 
     def test_a_reload_follows_the_link_and_lets_a_long_job_finish(self):
         worker = self.services["shop-worker"]
-        worker.edit(self.block("--app 'cd "))
+        worker.edit(self.block("ExecStart=\n"))
         self.save_file("activate", self.block("ln -sfn").replace("restart", "reload"))
         self.assertEqual(worker.restart(), 0)
         long = self.post_job("jobs.release", {"gate": str(self.folder / "gate")})
