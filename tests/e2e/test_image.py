@@ -25,10 +25,10 @@ class Image(unittest.TestCase):
         self.addCleanup(answers, ["docker", "image", "rm", self.name])  # Only one test builds it.
         self.addCleanup(remove_docker_objects, self.name)
 
-    def run_page_block(self, block):
+    def run_page_block(self, block, volume="muster"):
         """Runs a block of the page, and returns what it printed."""
-        text = re.sub(r"(--name |exec |cp |restart |-v )muster\b", rf"\g<1>{self.name}",
-                      BLOCKS[block])
+        text = BLOCKS[block].replace("-v muster:", f"-v {volume}:")
+        text = re.sub(r"(--name |exec |cp |restart |-v )muster\b", rf"\g<1>{self.name}", text)
         text = re.sub(r"(?m)(^docker run .*) muster(?=( \\)?$)", rf"\1 {IMAGE}", text)
         text = text.replace(":7680:", f":{self.port}:")
         return self.cluster.run("sh", "-ec", text, cwd=self.cluster.folder).strip()
@@ -83,10 +83,25 @@ class Image(unittest.TestCase):
         self.docker("volume", "rm", self.name)
 
         self.run_page_block("restore")
-        self.run_page_block("alone")
+        self.run_page_block("alone", volume="muster-restored")
         self.wait_ready()
         self.assertEqual(self.call_api(self.run_page_block("token"), f"jobs/{job}")["state"],
                          "ready")
+
+    def test_tokens_still_work_after_a_restore(self):
+        self.run_page_block("alone")
+        self.wait_ready()
+        admin, shop = self.run_page_block("token"), self.run_page_block("more tokens")
+        job = self.call_api(admin, "jobs", {"kind": "later"})["id"]
+        self.run_page_block("backup")
+        self.docker("rm", "-f", self.name)
+
+        self.run_page_block("restore")
+        self.run_page_block("alone", volume="muster-restored")
+        self.wait_ready()
+        self.assertEqual(self.run_page_block("token"), admin)
+        for token in admin, shop:
+            self.assertEqual(self.call_api(token, f"jobs/{job}")["state"], "ready")
 
     def test_another_image_gets_the_worker_by_one_line(self):
         copy = BLOCKS["copy"].replace("=muster ", f"={IMAGE} ")

@@ -55,22 +55,24 @@ class FirstJob(unittest.TestCase):
         for part in PART.finditer(section):
             (self.cluster.folder / part["file"]).write_text(part["text"], encoding="utf-8")
 
-    def start_container(self) -> None:
+    def start_container(self, project: pathlib.Path) -> None:
         """Starts the page's container, and sets the environment variables that it prints."""
         name, (web, channel) = self.cluster.project, free_ports(2)
+        number = self.cluster.started
         command = BLOCKS["dev"]
-        for written, ours in (("-it", f"--name {name}"), ("muster-dev", name),
+        for written, ours in (("-it", f"--name {name}-{number}"), ("muster-dev", name),
                               (" muster \\", f" {IMAGE} \\"), (":7680:", f":{web}:"),
                               (":7681:", f":{channel}:")):
             command = command.replace(written, ours)
-        container = self.cluster.start("container", ["sh", "-c", f"exec {command}"])
+        container = self.cluster.start(f"container-{number}", ["sh", "-c", f"exec {command}"],
+                                       cwd=project)
         container.wait_ready("MUSTER_CHANNEL_TOKEN=")
         printed = container.out().replace(":7681", f":{channel}")
         self.cluster.environment.update(re.findall(r"(MUSTER_\w+)=(\S+)", printed),
                                         MUSTER_URL=f"http://127.0.0.1:{web}")
 
     def run_and_check_first_job(self, handlers: str, submit: str) -> None:
-        self.start_container()
+        self.start_container(self.cluster.folder)
         self.cluster.start("handlers", handlers.split())
         client = self.cluster.start("submit", submit.split())
         self.assertEqual((client.wait(), client.out()), (0, "Hello, Ada\n"), self.cluster.logs())
@@ -80,6 +82,17 @@ class FirstJob(unittest.TestCase):
                  for path in pathlib.Path(self.packages).iterdir()]
         self.assertCountEqual(names, ["muster-jobs-V.tgz", "muster-jobs-V.gem",
                                       "muster_jobs-V-py3-none-any.whl"])
+
+    def test_each_project_has_its_own_volume(self) -> None:
+        """On a shared volume, the second container would find the data directory in use."""
+        tokens = set()
+        for parent in "work", "my hobbies":
+            project = self.cluster.folder / parent / "shop"
+            project.mkdir(parents=True)
+            project.chmod(0o755)
+            self.start_container(project)
+            tokens.add(self.cluster.environment["MUSTER_TOKEN"])
+        self.assertEqual(len(tokens), 2)
 
     def test_typescript(self) -> None:
         self.shell("npm init -y")

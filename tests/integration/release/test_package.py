@@ -125,9 +125,9 @@ class Package(unittest.TestCase):
     def has_pages(self):
         """Small images leave out what is in /usr/share/doc, so it is looked for in the packages."""
         files = self.sh("for package in /packages/*.deb; do dpkg --contents $package; done")
-        for file in ("muster/README.md", "muster/docs/operations.md", "muster/docs/man/muster.1.md",
-                     "muster/docs/examples/serve/", "muster/proto/PROTOCOL.md",
-                     "muster-worker/examples/open.conf"):
+        for file in ("muster/README.md", "muster/CHANGELOG.md", "muster/docs/operations.md",
+                     "muster/docs/man/muster.1.md", "muster/docs/examples/serve/",
+                     "muster/proto/PROTOCOL.md", "muster-worker/examples/open.conf"):
             self.assertIn(f"/usr/share/doc/{file}", files)
 
     def by_hand(self):

@@ -34,7 +34,7 @@ get_drivers() {
     from_conda_forge "$1" django=5.2 sqlalchemy=2 greenlet asyncpg psycopg psycopg2
 }
 
-# docs/libraries.md and docs/moving/celery.md name this version.
+# docs/reference/platforms.md names this version.
 get_celery() {
     from_conda_forge "$1" celery=5.6.3 redis-py gevent eventlet sentry-sdk sqlalchemy pytest
 }
