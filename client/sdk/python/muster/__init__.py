@@ -1,4 +1,4 @@
-"""Define, submit and run jobs with muster. The manual is docs/python.md."""
+"""Define, submit and run jobs with muster. See docs/python.md and docs/reference/python.md."""
 import typing
 
 from . import _config, _django_integration, _pickle_names

@@ -54,7 +54,7 @@ class ProjectCase(unittest.TestCase):
 
 class WithoutTasks(ProjectCase):
     def test_jobs_and_the_page(self):
-        blocks = [text for _, text in FENCED.findall((TOP / "docs/python.md").read_text())]
+        blocks = [text for _, text in FENCED.findall((TOP / "docs/django.md").read_text())]
         self.reader.run_or_start("python -m django startproject mysite .")
         shutil.copytree(PROJECT / "plain", self.reader.folder / "plain")
         shutil.copy(PROJECT / "shop/test_page.py", self.reader.folder / "plain")
@@ -179,7 +179,7 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         self.assertTrue(all(event["exception"]["values"] for event in events))
 
     def test_pages(self):
-        blocks = [text for page in ("moving/removing-celery", "python")
+        blocks = [text for page in ("moving/removing-celery", "django")
                   for _, text in FENCED.findall((TOP / f"docs/{page}.md").read_text())]
 
         def find_block(part):
@@ -193,7 +193,7 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         self.reader.run_or_start("python -m django startproject mysite . && mkdir shop")
         with open(self.reader.folder / "mysite/settings.py", "a") as settings:
             settings.write('INSTALLED_APPS += ["shop"]\n' + find_block("# settings.py"))
-            settings.write(find_block('"QUEUES"').splitlines()[-1])
+            settings.write(find_block('"QUEUES"').split("\n", 1)[1])
         self.reader.save_file("shop/tasks.py",
                               find_block("# shop/tasks.py") + find_block("def welcome") +
                               find_block("# shop/tasks.py, continued") +
@@ -215,6 +215,46 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         self.assertIn("welcomed 7 at attempt 1", self.reader.run_in_shell(
             """muster submit shop.tasks.welcome '{"kwargs": {"user": 7}}' --queue mail --wait"""))
         self.reader.run_or_start("python manage.py test shop.test_page </dev/null")
+
+    def test_guide_with_the_worker_for_a_deploy_by_reload(self):
+        blocks = [text for page in ("django", "reference/python")
+                  for _, text in FENCED.findall((TOP / f"docs/{page}.md").read_text())]
+
+        def find_block(part):
+            return next(text for text in blocks if part in text)
+
+        def run_in_django(code):
+            self.reader.run_or_start(f"python manage.py shell --no-imports -c {shlex.quote(code)}")
+
+        def list_jobs(state):
+            return self.run_muster_json("list", f"--state={state}")
+        self.reader.run_or_start("python -m django startproject mysite . && mkdir shop")
+        with open(self.reader.folder / "mysite/settings.py", "a") as settings:
+            settings.write('INSTALLED_APPS += ["shop"]\n' + find_block('"QUEUES"'))
+        for name, text in {"shop/__init__.py": "", "shop/tests.py": find_block("TestCase"),
+                           "shop/tasks.py": find_block("def welcome") + find_block("def charge"),
+                           "deploy.py": find_block("sync_schedules"),
+                           "muster.yaml": find_block("django-task:")}.items():
+            self.reader.save_file(name, text)
+        handlers = find_block("--handlers").splitlines()[-1].partition("#")[0]
+        self.reader.save_file("handlers.sh",
+                              f"exec {self.reader.substitute_test_locations(handlers)}\n")
+        with open(self.reader.folder / "muster.yaml", "a") as config:
+            config.write("worker: {app: exec sh handlers.sh}\n")
+        self.start_muster("muster up")
+
+        run_in_django("from shop.tasks import *\ncharge.enqueue(5)\n" + find_block("run_after="))
+        [cancelled] = list_jobs("cancelled")
+        self.assertEqual(self.run_muster_json("show", cancelled["id"])["attempts"], [])
+        run_in_django("import deploy")
+        for schedule in "morning-welcome", "django-task":
+            self.reader.run_or_start(f"muster schedule trigger {schedule}")
+        wait_for(lambda: len(list_jobs("completed")) == 3, "the schedules and the failure handler")
+        self.assertCountEqual(
+            [self.run_muster_json("show", job["id"])["result"] for job in list_jobs("completed")],
+            ["order 5: the card has expired", *["welcomed 7 at attempt 1"] * 2])
+        self.assertIn("Ran 1 test", self.reader.run_in_shell("python manage.py test </dev/null"))
+        self.assertEqual(self.reader.status, 0)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The Python library as its users get it: the wheels, the command, and docs/python.md."""
+"""The Python library as its users get it: the wheels, the command, and the manual's examples."""
 import concurrent.futures
 import importlib.util
 import os
@@ -19,11 +19,25 @@ from lib.postgres import BINARIES, Postgres
 from lib.programs import bin_folder, free_ports, wait_for
 
 LIBRARY = TOP / "client/sdk/python"
-PAGE = (TOP / "docs/python.md").read_text(encoding="utf-8")
+PAGE = "".join((TOP / page).read_text(encoding="utf-8")
+               for page in ("docs/python.md", "docs/reference/python.md"))
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
 MODULES = ["jobs", "users", "orders", "images", "flow", "hooks", "ours", "refunds", "videos"]
 OURS = {
-    "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
+    "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml")
+    + """limits: {kinds: {jobs.greet: {rate: 5/s, concurrency: 10}}}
+alerts: {parked: {on: job.parked, slack: {env: SLACK_URL}}}
+""",
+    "refunds.py": """import muster
+from jobs import greet
+@muster.job(spool=False)
+def refund(customer: str) -> str:
+    steps = muster.current().steps
+    ticket = steps.run("open-ticket", lambda key: f"ticket {key}")
+    if not steps.wait("approved", timeout="7d"):
+        return f"{ticket} has expired"
+    return steps.call("tell", greet.prepare(customer), timeout="1h", if_failed="throw")
+""",
     "images.py": """from dataclasses import dataclass
 from pathlib import Path
 import muster
@@ -279,6 +293,8 @@ class Installed(Case):
     def test_examples_from_git(self):
         dev = self.start_dev(self.full, *MODULES, "--processes=2", "--slots=1")
         self.assertEqual(self.run_python("submit.py"), "Hello, Ada\n")
+        self.assertEqual(self.run_python("-c", "from later import sent; print(sent.get().state)"),
+                         "cancelled\n")
         self.assertEqual(self.run_python("reader.py").splitlines(), [
             "False scheduled cancelled", "Hello, Grace",
             "Size(width=8, height=6) 10002 {'url': '/exports/3.csv'}", "1 7",
@@ -365,7 +381,8 @@ class Installed(Case):
         skip_without_modules("mypy")
         out = self.run_python("-m", "mypy", "--strict", "--implicit-reexport",
                               "--cache-dir=/dev/null",
-                              "--enable-incomplete-feature=Unpack", "wrong.py", *FILES, status=1)
+                              "--enable-incomplete-feature=Unpack", "wrong.py", "refunds.py",
+                              *FILES, status=1)
         self.assertEqual([line.split(": ")[0] for line in out.splitlines() if ": error" in line],
                          [f"wrong.py:{number}" for number, line
                           in enumerate(OURS["wrong.py"].splitlines(), 1) if "# wrong" in line], out)

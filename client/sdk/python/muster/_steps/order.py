@@ -1,6 +1,6 @@
 """Makes run() steps return in the same order in every run: by their stored end, then by number.
 
-TypeScript's steps/order.ts and Ruby's steps/order.rb work alike. See docs/steps.md.
+TypeScript's steps/order.ts and Ruby's steps/order.rb work alike. See docs/reference/steps.md.
 """
 import math
 import threading

@@ -1,4 +1,4 @@
-"""The mounted page of docs/python.md, in a project with the middleware of `startproject`."""
+"""The mounted page of docs/django.md, in a project with the middleware of `startproject`."""
 from asgiref.sync import async_to_sync
 from django.contrib.auth.models import User
 from django.test import AsyncClient, Client, TestCase, modify_settings, override_settings
