@@ -42,7 +42,7 @@ class Flood(CancelCase):
     def setUp(self) -> None:
         super().setUp()
         check, cancel = code_blocks("troubleshooting.md", "A queue is flooded with unwanted jobs")
-        self.slow_down, self.drop = code_blocks("moving/celery.md", "Cancelling many tasks")
+        self.slow_down, self.drop = code_blocks("reference/celery.md", "Cancelling many tasks")
         self.muster("limit", "set", "--queue=mail", "--rate=2/s")
         self.run_python(SEND_CHORD.format(to="customers.csv", countdown=None))
         # One submit is much cheaper than sending the flood through Celery.
@@ -75,7 +75,7 @@ class Flood(CancelCase):
 class Erasing(CancelCase):
     def setUp(self) -> None:
         super().setUp()
-        erase, keep_no_handlers = code_blocks("security.md", "Erasing data")
+        erase, keep_no_handlers = code_blocks("reference/security.md", "Erasing data")
         self.run_python(SEND_CHORD.format(to=ADDRESS, countdown=900) + "mark.delay(to='bob')")
         self.run_block(keep_no_handlers)
         self.run_block(erase)

@@ -1,5 +1,5 @@
 """Runs one file of plain Celery code on Redis and on muster, with all four pools. What it observes
-may differ only as docs/moving/celery.md says."""
+may differ only as docs/reference/celery.md says."""
 import collections
 import json
 import re
@@ -12,7 +12,7 @@ from lib.sdk import TOP
 
 
 def documented_differences():
-    guide = (TOP / "docs/moving/celery.md").read_text(encoding="utf-8")
+    guide = (TOP / "docs/reference/celery.md").read_text(encoding="utf-8")
     section = guide.partition("## What differs\n")[2].partition("\n#")[0]
     return set(re.findall(r"(?m)^\| `(.+?)`", section))
 

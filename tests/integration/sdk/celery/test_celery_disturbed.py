@@ -1,5 +1,5 @@
 """Takes one Celery application through the same disturbances on Redis and on muster. The fates of
-its tasks may differ only as the table in docs/moving/celery.md says.
+its tasks may differ only as the table in docs/reference/celery.md says.
 
 Set TEST_CELERY_POOL to use a pool other than prefork."""
 import abc
@@ -33,7 +33,7 @@ GUIDE_FATES = {"The task is lost.": "starts once and is lost",
 
 
 def documented_fates(event: str, column: str) -> dict[str, str]:
-    guide = (TOP / "docs/moving/celery.md").read_text(encoding="utf-8")
+    guide = (TOP / "docs/reference/celery.md").read_text(encoding="utf-8")
     section = guide.partition("### Deploys and failures\n")[2].partition("\n#")[0]
     header, *cells = (row.split(" | ") for row in re.findall(r"(?m)^\| (.+) \|$", section))
     rows = [dict(zip(header, row, strict=True)) for row in cells]
