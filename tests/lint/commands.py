@@ -71,7 +71,7 @@ def calls(tree):
                     yield Finding(path, line, f"./run has no command {word}")
             for program, rest in CALL.findall(text):
                 words = WORD.findall(rest)
-                if program == "muster" and words[:1] == ["celery"]:  # of the Python package
+                if program == "muster" and words[:1] in (["celery"], ["handle"]):  # of a library
                     continue
                 if program == "muster" and words[:1] == ["work"]:  # of the npm package
                     program = "muster-worker"

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 module Muster
-  # The settings of the library. docs/ruby.md explains them.
+  # The settings of the library. docs/reference/ruby.md explains them.
   class Config
     DEFAULT_URL = "http://127.0.0.1:7680"
     TIMEOUTS = (0.001..300) # a retry must come while muster remembers the generated key
