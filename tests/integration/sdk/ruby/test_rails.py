@@ -14,12 +14,17 @@ from lib.sentry import start_fake_sentry
 
 GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "puma",
         "sentry-rails")
-PAGE = (rails.TOP / "docs/rails.md").read_text(encoding="utf-8")
-# The files that the page shows, those that it leaves to the reader, and a script that plays the
+GUIDE, EXAMPLES, REFERENCE = (
+    (rails.TOP / "docs" / name).read_text(encoding="utf-8")
+    for name in ("rails.md", "examples/rails/README.md", "reference/ruby.md"))
+PAGE = GUIDE + EXAMPLES + REFERENCE.partition("\n## Rails\n")[2]
+# The files that the pages show, those that they leave to the reader, and a script that plays the
 # reader.
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
 FILES |= {
-    "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
+    "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml")
+    + "limits: {kinds: {SyncJob: {rate: 5/s, concurrency: 10}}}\n",
+    "app/jobs/digest_job.rb": "class DigestJob < ApplicationJob; def perform(*) = nil; end",
     "config/routes.rb": FILES["config/routes.rb"].replace("\nend", """
   resource :export
   get "/in" => ->(env) { [200, {}, [env["rack.session"]["admin_email"] = "ada@example.org"]] }
@@ -46,6 +51,8 @@ p Muster.wait(browser.session[:export]).progress[:percent].to_i
 browser.follow_redirect!
 browser.get browser.response.body[/href="(.*?)"/, 1]
 puts browser.response.body
+load "script/later.rb"
+p Muster.list_jobs(kind: "DigestJob", limit: 2).map(&:state)
 load "config/schedules.rb"
 p %w[sync purge].map { Muster.wait(Muster.api("POST", "schedules/#{_1}/trigger")["job"]).state }
 p %w[/admin/jobs/home /in /admin/jobs /admin/jobs/ /admin/jobs/home].map { browser.get(_1) }
@@ -198,6 +205,7 @@ class Rails(Case):
         reader = self.cluster.start("reader", ["ruby", "reader.rb"], environment, cwd=app)
         self.assertEqual((reader.wait(), reader.out()), (0, """100
 Ada,ada@example.org
+["scheduled", "cancelled"]
 ["completed", "completed"]
 [404, 200, 302, 200, 200]
 200

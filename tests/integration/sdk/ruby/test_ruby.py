@@ -1,9 +1,10 @@
-"""The Ruby library: its unit tests, its gems, and the examples of docs/ruby.md."""
+"""The Ruby library: its unit tests, its gems, and the examples of its guide and reference."""
 import json
 import pathlib
 import re
 import shlex
 import shutil
+import signal
 import socket
 import tempfile
 import unittest
@@ -18,12 +19,50 @@ from lib.programs import bin_folder, wait_for
 
 LIBRARY = TOP / "client/sdk/ruby"
 RUBY = ["ruby", "-I", LIBRARY / "lib"]
-PAGE = (TOP / "docs/ruby.md").read_text(encoding="utf-8")
+REFERENCE = (TOP / "docs/reference/ruby.md").read_text(encoding="utf-8")
+PAGE = (TOP / "docs/ruby.md").read_text(encoding="utf-8") + REFERENCE.partition("\n## Rails\n")[0]
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
 INSTALL = dict(re.findall(r"^<!-- tested: (\w+) -->\n```\w+\n(.*?)^```$", PAGE, re.M | re.S))
 READY = r"^muster dev: ready url=(\S+)"
+RELEASE_JOB = """require "muster"
+class ReleaseJob
+  include Muster::Job
+  def perform = [__dir__.delete_suffix("/app/jobs"), ENV["BUNDLE_GEMFILE"]]
+end
+"""
 OURS = {
-    "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
+    "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml")
+    + """limits: {kinds: {GreetJob: {rate: 5/s, concurrency: 10}}}
+alerts: {parked: {on: job.parked, slack: {env: SLACK_URL}}}
+""",
+    "import.rb": """class ImportJob
+  include Muster::Job
+
+  def perform(slice)
+    bad = slice["rows"].each.with_index(slice["line"]).reject { |row, _| row["email"]["@"] }
+    { rejected: bad.map { |_row, line| { line:, error: "not a mail address" } } }
+  end
+end
+
+class ReportJob
+  include Muster::Job
+
+  def perform = Muster.batch_results(current_run.after.first).flat_map { _1.result["rejected"] }
+end
+""",
+    "export.rb": """class ExportJob
+  include Muster::Job
+  muster_options spool: false
+
+  def perform(year)
+    (1..12).each do |month|
+      current_run.check_stop!
+      current_run.progress(done: month, total: 12)
+    end
+    { url: "/exports/#{year}.csv" }
+  end
+end
+""",
     "all.rb": "".join(f'require_relative "{name}"\n'
                       for name in ("jobs", "import", "export", "hooks", "encode")),
     "reader.rb": """require_relative "all"
@@ -43,10 +82,13 @@ threads = Array.new(4) { Thread.new(&submit) }
 children = Array.new(3) { sleep(0.005) && fork { exit!(submit.call.uniq.size == 20) } }
 p [threads.flat_map(&:value).uniq.size, children.map { Process.wait2(_1).last.success? }]
 require_relative "schedules"
+require_relative "one_schedule"
 p Muster.api("GET", "schedules").map { _1["name"] }.sort
 id = EncodeJob.perform_async(7)
 p Muster.wait(id).state
 p Muster.wait(Muster.list_jobs(kind: "EncodeJob:failed").first.id).attempts[0][:log][/marking.*/]
+require_relative "later"
+p Muster.list_jobs(job: GreetJob, limit: 2).map(&:state)
 require_relative "admin"
 p Muster.list_queues.select(&:paused).map(&:queue)
 require_relative "jobs_test"
@@ -178,9 +220,9 @@ class Page(Case):
         self.assertEqual(out.splitlines()[:6], [
             '["scheduled", "cancelled", false]', '["/exports/2.csv", 12, "submitted at 20", Time]',
             "5252", "1", '"timeout"', "[80, [true, true, true]]"])
-        self.assertEqual(out.splitlines()[6:9], [
+        self.assertEqual(out.splitlines()[6:10], [
             '["greeting", "morning-greeting"]', '"cancelled"',
-            '"marking video 7 as broken: video 7 has no sound"'])
+            '"marking video 7 as broken: video 7 has no sound"', '["scheduled", "cancelled"]'])
         self.assertRegex(out, r'\ndefault: \d+ ready, 0 parked\n\["default"\]\n')
         self.assertIn("1 runs, 3 assertions, 0 failures, 0 errors", out)
         self.assertIn("muster.yaml: 1 schedule", dev.log())
@@ -238,10 +280,6 @@ class Page(Case):
         self.cluster.start_broker()
         muster = ["ruby", LIBRARY / "exe/muster", "work"]
         self.assertIn("file config/environment.rb not found", self.run_to_end(*muster, status=1))
-        (self.project / "typo.rb").write_text(FILES["jobs.rb"].replace("backoff", "backof"))
-        self.assertRegex(self.run_to_end(*muster[:2], "handle", "typo.rb", status=1,
-                                         RUBYLIB=str(LIBRARY / "lib")),
-                         r"\Amuster: \S+/typo.rb:5: unknown option :backof; .*\n\Z")
         (self.project / "jobs.rb").rename(self.project / "my jobs.rb")
         options = [word for word in self.cluster.worker_command(name="ruby")[1:]
                    if not str(word).startswith("--exec")]
@@ -249,6 +287,85 @@ class Page(Case):
         job = self.submit("GreetJob", '["Ada"]', "--backoff=fixed:1ms")
         self.assertEqual(self.wait_state(job, "completed")["result"], "Hello, Ada")
         self.assertEqual(worker.stop(), 0)
+
+    def use_bundler(self, folder, *gems):
+        (folder / "Gemfile").write_text("".join(f'gem "{name}"\n' for name in gems) +
+                                        f'gem "muster-jobs", path: "{LIBRARY}"\n')
+        sdk.run_for_stdout("env", *map("=".join, self.variables.items()),
+                           "bundle", "install", "--local", cwd=folder)
+
+    def test_handle_explains_mistakes(self):
+        self.use_bundler(self.project)
+        handle = ["bundle", "exec", "muster", "handle"]
+        self.assertIn("muster handle [FILE]", self.run_to_end(*handle, "--help"))
+        (self.project / "typo.rb").write_text(FILES["jobs.rb"].replace("backoff", "backof"))
+        (self.project / "empty.rb").touch()
+        under_worker = {"MUSTER_CHANNEL": "3"}
+        for words, variables, message in (
+                ([], under_worker, "file config/environment.rb not found"),
+                (["job.rb"], under_worker, "file job.rb not found"),
+                (["jobs.rb", "--slots=2"], under_worker, "handle takes only a file"),
+                (["typo.rb"], {}, "not running under a worker; .*muster-worker --app"),
+                (["typo.rb"], under_worker, r"\S+/typo.rb:5: unknown option :backof; "),
+                (["empty.rb"], under_worker, "no jobs are defined")):
+            self.assertRegex(self.run_to_end(*handle, *words, status=1, **variables),
+                             rf"\Amuster: {message}.*\n\Z")
+
+    def check_deploy_by_reload(self, command, make_release):
+        """`make_release` fills a folder with an application that has RELEASE_JOB."""
+        releases = [self.project.resolve() / name for name in ("monday", "tuesday")]
+        for release in releases:
+            release.mkdir()
+            make_release(release)
+        current = self.project / "current"
+        current.symlink_to(releases[0])
+        self.cluster.start_broker()
+        worker = self.cluster.start("worker", self.cluster.worker_command(
+            f"--app=cd {current} && exec {command}", name="ruby", kinds={}),
+            self.variables, cwd=current)
+
+        def run_job():
+            return self.wait_state(self.submit("ReleaseJob"), "completed")["result"]
+
+        def expected(release):
+            return [str(release), str(release / "Gemfile") if "bundle" in command else None]
+
+        self.assertEqual(run_job(), expected(releases[0]))
+        current.unlink()
+        current.symlink_to(releases[1])
+        worker.signal(signal.SIGHUP)
+        wait_for(lambda: run_job() == expected(releases[1]), worker.log)
+        self.assertEqual(worker.stop(), 0)
+
+    def test_a_reload_loads_the_new_release(self):
+        self.check_deploy_by_reload(
+            f"ruby {LIBRARY}/exe/muster handle jobs.rb",
+            lambda release: (release / "jobs.rb").write_text(RELEASE_JOB))
+
+    def test_a_reload_loads_the_new_release_and_its_gemfile(self):
+        def make_release(release):
+            (release / "jobs.rb").write_text(RELEASE_JOB)
+            self.use_bundler(release)
+        self.check_deploy_by_reload("bundle exec muster handle jobs.rb", make_release)
+
+    def test_a_reload_loads_the_new_release_of_rails(self):
+        gems = "railties", "activejob", "activerecord", "actionmailer", "sqlite3"
+        gems += "net-smtp", "net-imap", "net-pop"
+        rails.ruby_environment_or_skip(*gems)
+
+        def make_release(release):
+            rails.copy_application(release)
+            (release / "app/jobs/release_job.rb").write_text(RELEASE_JOB)
+            self.use_bundler(release, *gems)
+        self.check_deploy_by_reload("bundle exec muster handle", make_release)
+
+    def test_a_reload_loads_the_new_release_of_sidekiq(self):
+        rails.ruby_environment_or_skip("sidekiq")
+
+        def make_release(release):
+            (release / "jobs.rb").write_text(RELEASE_JOB.replace('"muster"', '"muster/sidekiq"'))
+            self.use_bundler(release, "sidekiq")
+        self.check_deploy_by_reload("bundle exec sidekiq -r ./jobs.rb", make_release)
 
     @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")
     def test_transactions(self):

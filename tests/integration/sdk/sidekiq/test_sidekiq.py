@@ -39,7 +39,8 @@ FIRST_MAIL = 'UserMailer.welcome(User.create!(id: 42, name: "ada")).deliver_late
 
 def find_block(part: str) -> str:
     """Returns the first block of code in the guides that contains `part`."""
-    names = ("moving/sidekiq.md", "moving/removing-sidekiq.md", "rails.md")
+    names = ("moving/sidekiq.md", "moving/removing-sidekiq.md", "rails.md",
+             "reference/ruby.md", "reference/sidekiq.md")
     pages = [(rails.TOP / "docs" / name).read_text() for name in names]
     return str(next(text for _, text in FENCED.findall("".join(pages)) if part in text))
 

@@ -1,5 +1,5 @@
 """Runs one file of plain Sidekiq code on Redis, and on muster without Redis. What it observes may
-differ only as docs/moving/sidekiq.md says."""
+differ only as docs/reference/sidekiq.md says."""
 import collections
 import json
 import re
@@ -20,7 +20,7 @@ SETTINGS = """
 
 
 def documented_differences():
-    guide = (rails.TOP / "docs/moving/sidekiq.md").read_text(encoding="utf-8")
+    guide = (rails.TOP / "docs/reference/sidekiq.md").read_text(encoding="utf-8")
     section = guide.partition("## What differs\n")[2].partition("\n#")[0]
     return set(re.findall(r"(?m)^\|[^`|]*`(.+?)`", section))
 

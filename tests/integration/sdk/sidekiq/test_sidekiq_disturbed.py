@@ -1,5 +1,5 @@
 """Takes one Sidekiq application through the same disturbances on Redis and on muster. The fates of
-its jobs may differ only as the table in docs/moving/sidekiq.md says."""
+its jobs may differ only as the table in docs/reference/sidekiq.md says."""
 import abc
 import contextlib
 import json
@@ -22,14 +22,14 @@ FATES = {"finish": "finishes", "queued": "is queued", "retry": "waits for its re
 ONCE = "starts once and finishes"
 TWICE = "starts twice and finishes"
 
-# These jobs are named as in the guide.
+# These jobs are named as in the reference.
 CULPRIT = "a job without retries that kills its process"
 NEIGHBOUR = "another job without retries in that process"
 FAILING = "a job that raises an error during the outage"
 
 
 def documented_differences() -> list[dict[str, str]]:
-    guide = (rails.TOP / "docs/moving/sidekiq.md").read_text(encoding="utf-8")
+    guide = (rails.TOP / "docs/reference/sidekiq.md").read_text(encoding="utf-8")
     section = guide.partition("### Deploys and failures\n")[2].partition("\n#")[0]
     header, *rows = (row.split(" | ") for row in re.findall(r"(?m)^\| (.+) \|$", section))
     assert {row[0] for row in rows} <= {"deploy", "stall", "crash", "outage"}, rows
