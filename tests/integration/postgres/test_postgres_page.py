@@ -1,5 +1,5 @@
-"""Checks that PostgreSQL accepts the SQL in docs/postgres.md and docs/sql.md, and that the commands
-there print what the pages show."""
+"""Checks that PostgreSQL accepts the SQL in docs/postgres.md, docs/sql.md and their reference pages,
+and that the commands there print what the pages show."""
 import os
 import pathlib
 import re
@@ -12,7 +12,8 @@ from lib.postgres_case import PairCase
 from lib.programs import bin_folder, wait_for
 
 DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
-PAGE = (DOCS / "postgres.md").read_text() + (DOCS / "sql.md").read_text()
+PAGE = "".join((DOCS / name).read_text() for name in (
+    "postgres.md", "sql.md", "reference/postgres.md", "reference/sharding.md"))
 BLOCK = re.compile(r"^( *)```(\w*)\n(.*?)^ *```$", re.M | re.S)
 # Matches the call as Rails, Django and Prisma write it, with a placeholder for the args.
 PLACE = re.compile(r"SELECT muster\.submit\('order\.ship', (?:\?|%s|\$\{.*\})(?:::jsonb)?\)")
