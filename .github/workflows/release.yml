@@ -36,7 +36,7 @@ jobs:
         run: sh client/package/publish.sh . check_tag
       - name: Check that the Debian packages will name their maintainer
         if: github.event_name == 'push' && vars.DEBEMAIL == ''
-        run: echo "set the repository variable DEBEMAIL; see CONTRIBUTING.md" && false
+        run: echo "set the repository variable DEBEMAIL; see client/package/PUBLISHING.md" && false
       - name: Build the packages
         run: |
           ./run release

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Publishes the packages of ./run release: a draft release on GitHub, the registries, and last the
 # release itself. What is published already is skipped, so after a failure it can be run again.
-# CONTRIBUTING.md says which credentials it needs.
+# PUBLISHING.md, in this folder, says which credentials it needs.
 # usage: publish.sh PACKAGES [STEP...]    (default: all of STEPS)
 set -eu
 STEPS='check_tag check_packages draft npm pypi rubygems image release'
@@ -82,7 +82,7 @@ step_npm() {
             say "$file is there already"
         else
             npm publish "./$file" --loglevel=warn ||
-                die "cannot publish $file; for npm's set-up, see Releases in CONTRIBUTING.md"
+                die "cannot publish $file; for npm's set-up, see client/package/PUBLISHING.md"
         fi
     done
 }
