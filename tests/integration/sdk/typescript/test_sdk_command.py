@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import signal
 import socket
@@ -54,6 +55,20 @@ export default job("sum", {
   run: async () => price + early + own + (await import("../packages/late.mjs")).default,
 });""",
 }
+RELEASE = """import "server-only";
+import { existsSync, readFileSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
+import { job } from "muster-jobs";
+import { release } from "@/release";
+export const which = job("which", {
+  run: async ({ gate }: { gate?: string }, { progress }) => {
+    progress({ percent: 0, text: String(process.pid) });
+    while (gate && !existsSync(gate)) await setTimeout(10);
+    const parent = readFileSync(`/proc/${process.ppid}/comm`, "utf8").trim();
+    return [release, process.env.RELEASE, process.env.NODE_ENV, parent];
+  },
+});
+"""
 
 
 def make_job_source(expression, imports=""):
@@ -166,6 +181,11 @@ class Command(Case):
         for words, environment, told in (
                 (["dev", "none.ts"], {}, f"file {self.project}/none.ts not found"),
                 (["work", "--slots", "2"], {}, "must be the file that exports your jobs"),
+                (["handle", "jobs.js"], {}, "must be started by a worker, as in: muster-worker"),
+                (["handle"], {}, "usage: muster handle FILE"),
+                (["handle", "jobs.js", "--slots=2"], {}, "pass any options to muster-worker"),
+                (["handle", "none.ts"], {"MUSTER_CHANNEL": "3"}, "none.ts not found"),
+                (["handle", "jobs.tsx"], {"MUSTER_CHANNEL": "3"}, "needs tsx to run jobs.tsx"),
                 (["dev", "jobs.tsx"], {}, "needs tsx to run jobs.tsx; install it"),
                 (["up", "jobs.js"], {}, "cannot read .env.production"),
                 (["dev", "jobs.js", "--inspect=70000"], {}, "with --inspect=[HOST:]PORT"),
@@ -232,6 +252,53 @@ class Command(Case):
         self.assertEqual(worker.stop(), 0)
         self.assertIn("for the log", worker.out())
         self.assertNotIn("4711x", worker.log())
+
+    def create_release(self, name):
+        """Creates a release with its own copy of the library, as a deploy would."""
+        self.write_files({
+            f"{name}/jobs.ts": RELEASE, f"{name}/release.ts": f'export const release = "{name}";',
+            f"{name}/tsconfig.json": '{"compilerOptions": {"paths": {"@/*": ["./*"]}}}',
+            f"{name}/.env.production": f"RELEASE=env-{name}"})
+        modules = self.project / name / "node_modules"
+        shutil.copytree(self.top / "node_modules", modules, symlinks=True, copy_function=os.link,
+                        ignore=shutil.ignore_patterns("muster-jobs-linux-*"))
+        (modules / "tsx").symlink_to(sdk.LIBRARY / "node_modules/tsx")
+
+    def test_handle_deploys_by_reload(self):
+        guide = (sdk.TOP / "docs/typescript.md").read_text(encoding="utf-8")
+        app, = re.findall(r"--app '(.*)'", guide)
+        self.assertIn(app, self.run_to_end("handle", "--help")[1])
+        self.cluster.start_broker()
+        for name in "old", "new":
+            self.create_release(name)
+        current, gate = self.project / "current", self.project / "gate"
+        current.symlink_to("old")
+        worker = self.cluster.start_worker(
+            "--app", app.replace("/srv/shop", shlex.quote(str(self.project))), slots=4)
+
+        def start_waiting_job():
+            """Returns the IDs of the job and of its process."""
+            job = self.muster("submit", "which", json.dumps({"gate": str(gate)})).out.strip()
+            return job, int(wait_for(lambda: self.show(job)["progress"], "the start")["text"])
+
+        def result_in(name):  # No second Node.js process stands between the worker and the job.
+            return [name, f"env-{name}", "production", "muster-reaper"]
+
+        before, _ = start_waiting_job()
+        current.unlink()
+        current.symlink_to("new")
+        worker.signal(signal.SIGHUP)
+        wait_for(lambda: json.loads(self.muster("submit", "which", "{}", "--wait").out)
+                 == result_in("new"), "the new release")
+        after, pid = start_waiting_job()
+        os.kill(pid, signal.SIGTERM)  # systemd may send it to every process
+        worker.signal(signal.SIGTERM)
+        self.wait_output(worker, "2 running jobs to finish")
+        gate.touch()
+        self.assertEqual(worker.wait(), 0)
+        self.assertEqual([(job["result"], len(job["attempts"]))
+                          for job in map(self.show, (before, after))],
+                         [(result_in("old"), 1), (result_in("new"), 1)])
 
     def test_handlers_on_a_laptop(self):
         channel = self.start_listening_worker()["MUSTER_CHANNEL"]

@@ -1,6 +1,8 @@
-"""The examples of docs/typescript.md, in a project that has installed the library's tarball."""
+"""The examples of docs/typescript.md and docs/reference/typescript.md, in a project that has
+installed the library's tarball."""
 import json
 import pathlib
+import re
 import shutil
 import tempfile
 import unittest
@@ -12,7 +14,13 @@ from lib.pages import FENCED, PART, TOP
 from lib.postgres import BINARIES, Postgres
 from lib.programs import bin_folder, wait_for
 
-PAGE = (TOP / "docs/typescript.md").read_text(encoding="utf-8")
+PAGE = "".join((TOP / folder / "typescript.md").read_text(encoding="utf-8")
+               for folder in ("docs", "docs/reference"))
+APPS = pathlib.Path(__file__).parent / "apps"
+# `muster dev` must start although the alert's variable is not set.
+LIMITS_AND_ALERTS = """limits: {kinds: {greet: {rate: 5/s, concurrency: 10}}}
+alerts: {parked: {on: job.parked, slack: {env: SLACK_URL}}}
+"""
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
 TOOLS = ["tsx", "zod", "pg", "react", "@types", "@opentelemetry"]
 COMPILER = {"strict": True, "noEmit": True, "skipLibCheck": True, "target": "es2022",
@@ -20,15 +28,17 @@ COMPILER = {"strict": True, "noEmit": True, "skipLibCheck": True, "target": "es2
             "experimentalDecorators": True,
             "module": "nodenext", "jsx": "react-jsx", "paths": {"@/*": ["./*.ts"]}}
 OURS = {
-    "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
+    "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml")
+                   + LIMITS_AND_ALERTS,
     "package.json": '{"type": "module"}',
     "tsconfig.json": json.dumps({"compilerOptions": COMPILER}),
-    "step-types.ts": (pathlib.Path(__file__).parent / "apps/step-types.ts").read_text("utf-8"),
+    **{name: (APPS / name).read_text("utf-8")
+       for name in ("step-types.ts", "actions.ts", "import.ts")},
     "orders.service.ts": "export declare class OrdersService {"
                          " export(year: number): Promise<{ url: string }> }",
     "worker.ts": "".join(f'export * from "./{name}.js";\n'
                          for name in ("jobs", "handlers", "hooks", "import", "video")),
-    "reader.ts": """import { putSchedule, syncSchedules, waitFor } from "muster-jobs";
+    "reader.ts": """import { listJobs, putSchedule, syncSchedules, waitFor } from "muster-jobs";
 import "./hooks.js";
 import { startExport } from "./actions.js";
 import { startImport } from "./import.js";
@@ -44,6 +54,8 @@ console.log(rejected.map(({ line }) => line).sort().join());
 await import("./schedules.mjs");
 const { id } = await (await import("./video.js")).encode.submit({ file: "a.mov" });
 console.log((await waitFor(id)).state);
+await import("./later.mjs");
+console.log((await listJobs({ kind: "greet", limit: 2 })).map(({ state }) => state).join());
 await import("./jobs.test.js");
 
 type QueueInfo = import("muster-jobs").QueueInfo;
@@ -140,14 +152,32 @@ class Page(Case):
                                  cwd=self.project)
         out = self.run_node("reader.ts",
                             MUSTER_URL=dev.wait_ready(r"^muster dev: ready url=(\S+)")[1])
-        self.assertEqual(out.splitlines()[:5], [
+        self.assertEqual(out.splitlines()[:6], [
             "Hello, Ada", "12 { url: '/exports/2030.csv' } submitted at 20",
-            "{ url: '/exports/1.csv' }", "10002,2", "cancelled"])
+            "{ url: '/exports/1.csv' }", "10002,2", "cancelled", "scheduled,cancelled"])
         self.assertRegex(out, r"(?m)^. pass 1$")
         wait_for(lambda: "the mail server is busy" in dev.out() + dev.log(), "the failure")
         wait_for(lambda: "\ngreeting Ada\n" in dev.out(), "the handler's console")
         wait_for(lambda: "giving up on a.mov: a.mov is damaged" in dev.out(), "the failure handler")
         self.assertIn("muster.yaml: 1 schedule", dev.log())
+        dev.stop()
+
+    def test_scripts_read_env_local_if_it_exists(self):
+        command = ["node_modules/.bin/muster", "dev", "worker.ts", "--listen=127.0.0.1:0"]
+        dev = self.cluster.start("dev", command, {"MUSTER_BIN": str(bin_folder())},
+                                 cwd=self.project)
+        url = dev.wait_ready(r"^muster dev: ready url=(\S+)")[1]
+        scripts = re.findall(r"`npx tsx ([^`]*\.mts)`", PAGE)
+        self.assertEqual(len(scripts), 2)
+
+        def run_scripts(*environment):
+            return [sdk.run_for_stdout("env", *environment, "node_modules/tsx/dist/cli.mjs",
+                                       *script.split(), cwd=self.project) for script in scripts]
+        self.assertEqual(run_scripts(f"MUSTER_URL={url}"), ["Hello, Ada\n", ""])
+        local = self.project / ".env.local"
+        local.write_text(f"MUSTER_URL={url}\n")
+        self.addCleanup(local.unlink)
+        self.assertEqual(run_scripts("--unset=MUSTER_URL"), ["Hello, Ada\n", ""])
         dev.stop()
 
     @unittest.skipUnless(BINARIES, "PostgreSQL is not installed")

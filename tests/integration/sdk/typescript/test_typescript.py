@@ -17,7 +17,7 @@ from lib.web import WebCase
 
 FILES = pathlib.Path(__file__).resolve().parent / "apps"
 SECRET = "made-up-key-4711"
-GUIDE = (sdk.TOP / "docs/typescript.md").read_text(encoding="utf-8")
+GUIDE = (sdk.TOP / "docs/reference/typescript.md").read_text(encoding="utf-8")
 SENTRY, = (text for _, text in FENCED.findall(GUIDE) if "Sentry.init" in text)
 CAPTURE_CONSOLE = """import * as Sentry from "@sentry/node";
 Sentry.init({ integrations: [Sentry.captureConsoleIntegration({ levels: ["error"] })] });
