@@ -1,5 +1,5 @@
 """Runs plain BullMQ code and a NestJS application on Redis and on muster. What they observe may
-differ only as docs/moving/bullmq.md says."""
+differ only as docs/reference/bullmq.md says."""
 import json
 import re
 import signal
@@ -12,7 +12,7 @@ from lib.sdk import TOP
 
 
 def documented_differences():
-    guide = (TOP / "docs/moving/bullmq.md").read_text(encoding="utf-8")
+    guide = (TOP / "docs/reference/bullmq.md").read_text(encoding="utf-8")
     section = guide.partition("## What differs\n")[2].partition("\n#")[0]
     return set(re.findall(r"(?m)^\| `(.+?)`", section))
 

@@ -1,5 +1,5 @@
 """docs/examples/nextjs, as its README says: installed with the tarballs, tested, built and used.
-Also the Next.js section of docs/moving/bullmq.md, which reuses the example's packages."""
+Also the Next.js section of docs/reference/bullmq.md, which reuses the example's packages."""
 import concurrent.futures
 import contextlib
 import datetime
@@ -51,6 +51,10 @@ class Shop(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.shop = pathlib.Path(os.environ[INSTALLED])
+        # No muster runs during the build, which fails if it prerenders the guide's component.
+        guide = (sdk.TOP / "docs/typescript.md").read_text(encoding="utf-8")
+        (cls.shop / "app/parked").mkdir()
+        (cls.shop / "app/parked/page.jsx").write_text(dict(FENCED.findall(guide))["jsx"])
         sdk.run_for_stdout("npm", "run", "build", cwd=cls.shop)
 
     def test_unit_tests_pass(self):
@@ -88,6 +92,8 @@ class Shop(unittest.TestCase):
 
         self.assertRegex(self.get_muster_api("schedules/daily-report")["next"][0]["local"],
                          r"T09:00:00\+09")
+        with urllib.request.urlopen(f"{self.url}/parked", timeout=60) as answer:
+            self.assertRegex(answer.read().decode(), r"Parked jobs: (<!-- -->)?0")
         self.check_approved_order()
         self.check_mounted_page()
 
@@ -228,8 +234,8 @@ def write_bullmq_project(project):
         shutil.copy(shop / name, project)
     for package in "bullmq", "ioredis":
         copy_with_dependencies(package, project / "node_modules")
-    guide = (sdk.TOP / "docs/moving/bullmq.md").read_text(encoding="utf-8")
-    section = guide.split("\n## Next.js\n")[1].split("\n## ")[0]
+    guide = (sdk.TOP / "docs/reference/bullmq.md").read_text(encoding="utf-8")
+    section = guide.split("\n### Next.js\n")[1].split("\n### ")[0]
     for _, code in FENCED.findall(section):
         if heading := re.match(r"// (\S+)\n", code):
             (project / heading[1]).write_text(code)

@@ -1,4 +1,4 @@
-// lib/queue.ts and the rest of this application come from docs/moving/bullmq.md.
+// lib/queue.ts and the rest of this application come from docs/reference/bullmq.md.
 import { mail } from "../../lib/queue";
 
 export function GET() {
