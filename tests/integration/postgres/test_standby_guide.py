@@ -63,10 +63,10 @@ class Guide(Case):
         self.cluster.environment["no_proxy"] = "*"
         return f"http://{ADDRESS}:{alerts.port}"
 
-    def follow(self, heading: str) -> str:
+    def follow(self, heading: str, page: str = "postgres.md") -> str:
         """Runs each block on the hosts that its first line names, and returns the output."""
         output = ""
-        for code in blocks("postgres.md", heading):
+        for code in blocks(page, heading):
             names = re.findall(r"(\w+)\.example", code.splitlines()[0])
             self.assertTrue(names, code)
             for name in names:
@@ -106,7 +106,7 @@ class Guide(Case):
         self.check_nightly_backup()
         self.check_that_owners_matter()
         self.check_alert_for_an_outage()
-        self.follow("### From PostgreSQL")
+        self.follow("### From PostgreSQL", "reference/postgres.md")
         for job in jobs:
             self.assertIn(job, broker.run("muster list --state scheduled"))
 
