@@ -110,7 +110,8 @@ service(muster-worker worker/package muster-worker.service no muster-worker)
 service(muster client/package muster-scheduler.service no muster-scheduler)
 # The pages keep their places in the source, so that links between them work (tests/lint/links.py).
 set(pages ${CMAKE_INSTALL_DATADIR}/doc/muster)
-install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${pages} COMPONENT muster)
+install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md ${PROJECT_SOURCE_DIR}/LICENSE
+        DESTINATION ${pages} COMPONENT muster)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${PROJECT_SOURCE_DIR}/compose DESTINATION ${pages} COMPONENT muster
         PATTERN CMakeLists.txt EXCLUDE
         PATTERN roff.py EXCLUDE
