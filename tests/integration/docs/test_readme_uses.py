@@ -1,7 +1,7 @@
 """Types the README's commands into Bash: a submit, the feed, and a worker on another host.
 
 Only the ports and the broker's host name are replaced. tests/e2e/test_compose.py runs the section
-on Compose, and sdk/cross_library/test_readme.py the one on the libraries.
+on Compose, and sdk/cross_library/test_readme.py the one on applications.
 """
 import re
 import shutil
@@ -56,11 +56,12 @@ class Uses(Case):
         self.enter(here, "muster wait --batch docs", "5 of 5 completed")
         self.assertEqual(len(list(self.cluster.folder.glob("here/tour/*.md.gz"))), 5)
 
-        tail, screen = readme_blocks("Tail the live feed")
+        [tail] = readme_blocks("Tail the live feed")
         monitor, submit = tail.splitlines()
         self.enter(here, monitor, "1 worker")
         self.enter(here, submit, r"job\.started.*job\.completed")
         snapshot = self.enter(here, "muster top; echo END", "(.*)^END\n")[1]
+        screen = (TOP / "docs/man/muster.1.md").read_text("utf-8").split("\n### muster top\n")[1]
         for title in "QUEUE", "KIND", "WORKER":
             shown, real = (re.search(f"^{title} .*", text, re.M)[0] for text in (screen, snapshot))
             self.assertEqual(shown.split()[:4], real.split()[:4])

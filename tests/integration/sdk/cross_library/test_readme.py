@@ -1,7 +1,6 @@
-"""The README's jobs work as they stand there, and so does the guides' installation with npm."""
+"""The README's job works as it stands there, and so does the guides' installation with npm."""
 import pathlib
 import re
-import shutil
 import tempfile
 import unittest
 
@@ -18,32 +17,16 @@ class Jobs(unittest.TestCase):
     def setUp(self):
         self.reader = Reader()
         self.addCleanup(lambda: self.assertFalse(self.reader.close()))
-        for code in readme_blocks("Jobs in TypeScript, Ruby and Python"):
-            self.reader.save_file(re.match("(?://|#) (.*)", code)[1], code)
-
-    def commands(self, language):
-        """Returns the commands that start muster and submit the job, from the README's table."""
-        text = (TOP / "README.md").read_text(encoding="utf-8")
-        return re.search(rf"^\| \[{language}.* \| `(.*)` \| `(.*)` \|$", text, re.M).groups()
-
-    def run_from_source(self, language):
-        self.assertEqual(self.reader.run_with_source_library(language, *self.commands(language)),
-                         "Hello, Ada\n")
+        for code in readme_blocks("A job in your application"):
+            self.reader.save_file(re.match("// (.*)", code)[1], code)
 
     def test_typescript_succeeds_at_the_second_attempt(self):
-        start, submit = self.commands("TypeScript")
+        start, submit = re.findall("`(npx [^`]*)`", (TOP / "README.md").read_text("utf-8"))
         self.reader.install_library_and_start(start)
         self.assertEqual(self.reader.run_in_shell(submit.replace("npx tsx", "node --import tsx")),
                          "Hello, Ada\n")
         wait_for(lambda: re.search("completed greet.*attempt 2", self.reader.programs[-1].out()),
                  "the second attempt")
-
-    @unittest.skipUnless(shutil.which("ruby"), "ruby is not installed")
-    def test_ruby(self):
-        self.run_from_source("Ruby")
-
-    def test_python(self):
-        self.run_from_source("Python")
 
 
 class Installation(unittest.TestCase):
