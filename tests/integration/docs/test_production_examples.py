@@ -8,7 +8,7 @@ from lib.pages import FENCED, TOP
 CHECKLIST = (TOP / "docs/production.md").read_text()
 [STOP_SECONDS] = set(re.findall(r"(?:TimeoutStopSec=|stop_grace_period: )(\d+)", CHECKLIST))
 EVENT = r"(?:job|queue|schedule|broker)\.\w+"
-PATTERNS = ("README.md", "docs/*.md", "docs/moving/*.md", "docs/examples/*/*.md",
+PATTERNS = ("README.md", "docs/*.md", "docs/*/*.md", "docs/examples/*/*.md",
             "docs/examples/*/*.yaml", "compose/**/*.md", "compose/**/*.y*ml",
             "*/package/*.service", "client/*/package/etc/muster/*")
 TEXTS = {str(path.relative_to(TOP)): path.read_text()

@@ -14,12 +14,14 @@ from lib.main import main
 from lib.pages import Reader, matches_page
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
-PAGES = ("docs/tutorial.md", "docs/exec.md", "docs/scheduler.md", "docs/security.md",
-         "docs/operations.md", "docs/http.md", "docs/web.md", "proto/CHANNEL.md", "docs/limits.md",
+PAGES = ("docs/tutorial.md", "docs/jobs.md", "docs/queues.md", "docs/exec.md", "docs/scheduler.md",
+         "docs/security.md", "docs/operations.md", "docs/http.md", "docs/web.md", "docs/limits.md",
          "docs/batches.md", "docs/import.md", "docs/install.md", "docs/scaling.md",
          "docs/retries.md", "docs/progress.md", "docs/backups.md", "docs/troubleshooting.md",
-         "docs/pipeline.md", "docs/man/muster.1.md", "docs/man/muster-worker.1.md",
-         "docs/man/musterd.8.md")
+         "docs/pipeline.md", "docs/reference/exec.md", "docs/reference/schedules.md",
+         "docs/reference/security.md", "docs/reference/recovery.md",
+         "docs/examples/nested-batches/README.md", "docs/man/muster.1.md",
+         "docs/man/muster-worker.1.md", "docs/man/musterd.8.md", "proto/CHANNEL.md")
 
 
 def yield_page_command_outputs(page):

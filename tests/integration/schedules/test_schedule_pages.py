@@ -17,8 +17,9 @@ from lib.main import main
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 PAGES = ("docs/tutorial.md", "docs/scheduler.md", "docs/man/muster.1.md",
-         "docs/typescript.md", "docs/ruby.md", "docs/rails.md", "docs/python.md",
-         *(f"docs/moving/{page.name}" for page in (TOP / "docs/moving").iterdir()))
+         "docs/typescript.md", "docs/ruby.md", "docs/rails.md", "docs/python.md", "docs/django.md",
+         *(f"docs/{folder}/{page.name}" for folder in ("moving", "reference")
+           for page in (TOP / "docs" / folder).iterdir()))
 AUDIT = TOP / "docs/examples/package-audit"
 # (expression, zone, from, what tests/schedule/differences.md says of muster)
 DIFFERENCES = (

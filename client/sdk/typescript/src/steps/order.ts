@@ -1,5 +1,5 @@
 // Makes `run` steps return in the same order in every run: by their stored end, then by number.
-// Ruby's steps/order.rb and Python's _steps/order.py work alike. See docs/steps.md.
+// Ruby's steps/order.rb and Python's _steps/order.py work alike. See docs/reference/steps.md.
 import timers from "node:timers";
 import type { StepRow } from "../backend.js";
 import { state } from "../state.js";
