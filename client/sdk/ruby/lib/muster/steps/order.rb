@@ -3,7 +3,8 @@
 module Muster
   class Steps
     # Makes `run` steps return in the same order in every run: by their stored end, then by number.
-    # TypeScript's steps/order.ts and Python's _steps/order.py work alike. See docs/reference/steps.md.
+    # TypeScript's steps/order.ts and Python's _steps/order.py work alike.
+    # See docs/reference/steps.md.
     #
     # Except for `track_write`, the caller must hold the lock, which is released during a wait.
     # @api private
