@@ -294,7 +294,7 @@ export function ErrorsPage() {
       <${PageHeading} title=${title} tab="No errors">${choice}<//>
       <p>
         <small>Failed jobs appear here while they are being retried. Once they run out of
-          attempts, they are parked until you retry or delete them.</small>
+          attempts, they are parked for you to retry or delete.</small>
       </p>`;
 
   const since = Math.min(...rows.map((group) => group.first));

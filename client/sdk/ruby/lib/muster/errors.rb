@@ -98,7 +98,7 @@ module Muster
     def answer = { discard: true }
   end
 
-  # Retrying cannot help: the job is kept until somebody retries or deletes it.
+  # Retrying cannot help: the job is parked, by default for 180 days.
   class Park < Outcome
     attr_reader :code
 
