@@ -33,7 +33,7 @@ OURS = {
     "package.json": '{"type": "module"}',
     "tsconfig.json": json.dumps({"compilerOptions": COMPILER}),
     **{name: (APPS / name).read_text("utf-8")
-       for name in ("step-types.ts", "actions.ts", "import.ts")},
+       for name in ("step-types.ts", "import.ts")},
     "orders.service.ts": "export declare class OrdersService {"
                          " export(year: number): Promise<{ url: string }> }",
     "worker.ts": "".join(f'export * from "./{name}.js";\n'
