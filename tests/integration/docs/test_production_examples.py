@@ -50,7 +50,7 @@ class Examples(unittest.TestCase):
     def test_restores_name_the_data_directory(self) -> None:
         """A shell lacks the STATE_DIRECTORY of the service."""
         for name, text in TEXTS.items():
-            for command in re.findall(r"musterd --restore [^`\n]+", text):
+            for command in re.findall(r"musterd --restore [^`\n]+", text.replace("\\\n", "")):
                 self.assertIn("--data", command, name)
 
 
