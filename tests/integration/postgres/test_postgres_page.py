@@ -1,5 +1,5 @@
-"""Checks that PostgreSQL accepts the SQL in docs/postgres.md, docs/sql.md and their reference pages,
-and that the commands there print what the pages show."""
+"""Checks that PostgreSQL accepts the SQL in docs/postgres.md, docs/sql.md and their reference
+pages, and that the commands there print what the pages show."""
 import os
 import pathlib
 import re
