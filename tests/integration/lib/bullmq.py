@@ -5,7 +5,7 @@ import shutil
 from typing import Any
 
 from lib.notes import Notes
-from lib.programs import Program, bin_folder, wait_for
+from lib.programs import REDIS_READY, Program, bin_folder
 from lib.sdk import TOP, pack_tarballs, run_for_stdout
 from lib.web import WebCase
 
@@ -44,8 +44,8 @@ class BullmqCase(Notes, WebCase):
     def start_redis(self, folder: pathlib.Path, save: str = "") -> Program:
         socket = folder / "redis.sock"
         command = ["redis-server", "--port", "0", "--unixsocket", str(socket), "--save", save]
-        server = self.cluster.start(f"redis-{folder.name}", command, cwd=folder)
-        wait_for(socket.exists, "Redis listens")
+        server = self.cluster.start(f"redis{self.cluster.started}", command, cwd=folder)
+        server.wait_ready(REDIS_READY)
         return server
 
     def start_web(self, *flags: str, **more: Any) -> None:

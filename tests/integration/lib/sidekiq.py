@@ -8,7 +8,7 @@ from typing import Any
 
 from lib import rails
 from lib.notes import Notes
-from lib.programs import PATIENCE, Program, bin_folder, wait_for
+from lib.programs import PATIENCE, REDIS_READY, Program, bin_folder
 from lib.web import WebCase
 
 APPLICATIONS = rails.TOP / "tests/integration/sdk/sidekiq/apps"
@@ -38,7 +38,7 @@ class SidekiqCase(Notes, WebCase):
         if not shutil.which("redis-server"):
             self.skipTest("redis-server is not installed")
         redis = self.start("redis-server", "--port", "0", "--unixsocket", self.socket, "--save", "")
-        wait_for(self.socket.exists, "Redis listens")
+        redis.wait_ready(REDIS_READY)
         return redis
 
     def query_redis(self, *words: str) -> int:

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 
 from lib.celery import APPLICATIONS, CeleryCase
 from lib.main import main
-from lib.programs import Program, let_time_pass, wait_for
+from lib.programs import REDIS_READY, Program, let_time_pass, wait_for
 from lib.relay import Link
 from lib.sdk import TOP
 
@@ -51,7 +51,7 @@ class RedisServer:
     def start(self) -> None:
         self.program = self.case.start("redis-server", "--port", "0", "--unixsocket", self.socket,
                                        "--dbfilename", f"{self.name}.rdb")
-        self.program.wait_ready("(?i).*ready to accept")
+        self.program.wait_ready(REDIS_READY)
 
     @contextlib.contextmanager
     def outage(self) -> Iterator[None]:
