@@ -142,16 +142,20 @@ class Page(Case):
         self.assertEqual(program.wait(), 0, program.out() + program.log())
         return program.out()
 
+    def start_dev(self):
+        """Returns `muster dev` and its URL."""
+        command = ["node_modules/.bin/muster", "dev", "worker.ts", "--listen=127.0.0.1:0"]
+        dev = self.cluster.start("dev", command, {"MUSTER_BIN": str(bin_folder())},
+                                 cwd=self.project)
+        return dev, dev.wait_ready(r"^muster dev: ready url=(\S+)")[1]
+
     def test_types(self):
         self.assertEqual(len(FILES), PAGE.count("```ts"))
         sdk.run_for_stdout(sdk.LIBRARY / "node_modules/.bin/tsc", cwd=self.project)
 
     def test_examples(self):
-        command = ["node_modules/.bin/muster", "dev", "worker.ts", "--listen=127.0.0.1:0"]
-        dev = self.cluster.start("dev", command, {"MUSTER_BIN": str(bin_folder())},
-                                 cwd=self.project)
-        out = self.run_node("reader.ts",
-                            MUSTER_URL=dev.wait_ready(r"^muster dev: ready url=(\S+)")[1])
+        dev, url = self.start_dev()
+        out = self.run_node("reader.ts", MUSTER_URL=url)
         self.assertEqual(out.splitlines()[:6], [
             "Hello, Ada", "12 { url: '/exports/2030.csv' } submitted at 20",
             "{ url: '/exports/1.csv' }", "10002,2", "cancelled", "scheduled,cancelled"])
@@ -163,10 +167,7 @@ class Page(Case):
         dev.stop()
 
     def test_scripts_read_env_local_if_it_exists(self):
-        command = ["node_modules/.bin/muster", "dev", "worker.ts", "--listen=127.0.0.1:0"]
-        dev = self.cluster.start("dev", command, {"MUSTER_BIN": str(bin_folder())},
-                                 cwd=self.project)
-        url = dev.wait_ready(r"^muster dev: ready url=(\S+)")[1]
+        dev, url = self.start_dev()
         scripts = re.findall(r"`npx tsx ([^`]*\.mts)`", PAGE)
         self.assertEqual(len(scripts), 2)
 
