@@ -5,7 +5,8 @@ import shutil
 from typing import Any
 
 from lib.notes import Notes
-from lib.programs import REDIS_READY, Program, bin_folder
+from lib.programs import Program, bin_folder
+from lib.redis_server import start_redis_server
 from lib.sdk import TOP, pack_tarballs, run_for_stdout
 from lib.web import WebCase
 
@@ -42,11 +43,7 @@ class BullmqCase(Notes, WebCase):
         return folder
 
     def start_redis(self, folder: pathlib.Path, save: str = "") -> Program:
-        socket = folder / "redis.sock"
-        command = ["redis-server", "--port", "0", "--unixsocket", str(socket), "--save", save]
-        server = self.cluster.start(f"redis{self.cluster.started}", command, cwd=folder)
-        server.wait_ready(REDIS_READY)
-        return server
+        return start_redis_server(self.cluster, folder / "redis.sock", "--save", save)
 
     def start_web(self, *flags: str, **more: Any) -> None:
         file = f"--tokens={self.cluster.folder}/tokens"

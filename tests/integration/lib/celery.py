@@ -9,7 +9,8 @@ import textwrap
 from typing import Any
 
 from lib.notes import Notes
-from lib.programs import REDIS_READY, Program, bin_folder, wait_for
+from lib.programs import Program, bin_folder, wait_for
+from lib.redis_server import start_redis_server
 from lib.sdk import TOP
 from lib.web import WebCase
 
@@ -38,9 +39,7 @@ class CeleryCase(Notes, WebCase):
         (self.folder / "notes").touch()
         socket = self.folder / "redis.sock"
         self.redis = f"redis+socket://{socket}"
-        self.redis_server = self.cluster.start(
-            "redis", ["redis-server", "--port", "0", "--unixsocket", socket, "--save", ""])
-        self.redis_server.wait_ready(REDIS_READY)
+        self.redis_server = start_redis_server(self.cluster, socket, "--save", "")
         self.environment = {
             "PYTHONPATH": f"{APPLICATIONS}:{TOP}/client/sdk/python", "C_FORCE_ROOT": "1",
             "CELERY_BROKER_URL": MUSTER, "MUSTER_URL": self.url,

@@ -22,7 +22,6 @@ GIVEN_PORTS = pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range")
 # For a crash that is not SIGKILL, which a worker takes for a lack of memory. Neither Python nor
 # Ruby handles this signal, and it leaves no core file.
 CRASH_SIGNAL = signal.SIGPROF
-REDIS_READY = "(?i)ready to accept"  # Its socket file appears earlier, before it listens.
 LIBC = ctypes.CDLL(None)
 
 

@@ -8,7 +8,8 @@ from typing import Any
 
 from lib import rails
 from lib.notes import Notes
-from lib.programs import PATIENCE, REDIS_READY, Program, bin_folder
+from lib.programs import PATIENCE, Program, bin_folder
+from lib.redis_server import start_redis_server
 from lib.web import WebCase
 
 APPLICATIONS = rails.TOP / "tests/integration/sdk/sidekiq/apps"
@@ -37,9 +38,7 @@ class SidekiqCase(Notes, WebCase):
     def start_redis(self) -> Program:
         if not shutil.which("redis-server"):
             self.skipTest("redis-server is not installed")
-        redis = self.start("redis-server", "--port", "0", "--unixsocket", self.socket, "--save", "")
-        redis.wait_ready(REDIS_READY)
-        return redis
+        return start_redis_server(self.cluster, self.socket, "--save", "")
 
     def query_redis(self, *words: str) -> int:
         return int(subprocess.check_output(["redis-cli", "-s", self.socket, *words]))

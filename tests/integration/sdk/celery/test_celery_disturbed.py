@@ -14,7 +14,8 @@ from collections.abc import Iterator
 
 from lib.celery import APPLICATIONS, CeleryCase
 from lib.main import main
-from lib.programs import REDIS_READY, Program, let_time_pass, wait_for
+from lib.programs import Program, let_time_pass, wait_for
+from lib.redis_server import start_redis_server
 from lib.relay import Link
 from lib.sdk import TOP
 
@@ -49,9 +50,8 @@ class RedisServer:
         self.start()
 
     def start(self) -> None:
-        self.program = self.case.start("redis-server", "--port", "0", "--unixsocket", self.socket,
-                                       "--dbfilename", f"{self.name}.rdb")
-        self.program.wait_ready(REDIS_READY)
+        self.program = start_redis_server(self.case.cluster, self.socket,
+                                          "--dbfilename", f"{self.name}.rdb")
 
     @contextlib.contextmanager
     def outage(self) -> Iterator[None]:

@@ -6,6 +6,7 @@ import signal
 from lib.celery import CeleryCase
 from lib.main import main
 from lib.programs import bin_folder, wait_for
+from lib.redis_server import start_redis_server
 
 CHANGE_QUEUES = """
 import muster
@@ -123,7 +124,7 @@ class Workers(CeleryCase):
         self.start_worker("-P", "solo", SETTINGS=json.dumps(settings))
         handler = self.json("list", "--kind=celery.cancelled")[0]["id"]
         self.wait_state(handler, "scheduled", timeout=90)
-        self.start(*self.redis_server.command).wait_ready("(?i).*ready to accept")
+        start_redis_server(self.cluster, self.folder / "redis.sock", "--save", "")
         self.cluster.muster("run-now", handler)  # unless it is already due
         self.assertEqual(self.await_notes("revoked"), [["cancelled"]])
 
