@@ -15,6 +15,9 @@ from collections.abc import Iterator
 from xml.etree import ElementTree
 
 FAILURE_LINES = 40
+CAUSE_WIDTH = 400
+# unittest's heading of a failed case, and the first line of the exception after its traceback.
+FAILED_CASE = re.compile(r"(?m)^(?:FAIL|ERROR): (.+)\n(?:.*\n)?-+\nTraceback.*\n(?: .*\n)*(.+)")
 # A test that skips itself or a part prints the first form. unittest prints the second.
 SKIP = re.compile(r"""(?:^|\.\.\. )skipped(?:: (.+)| ['"](.+)['"])$""", re.M)
 LINT_CHECK = re.compile(r"(?ms)(.*?)^(lint\.[\w-]+): (ok|\d+ faults|skipped: )([^\n]*)\n")
@@ -92,6 +95,13 @@ def print_failures(results: list[Result]) -> None:
                   sep="\n")
 
 
+def print_causes(results: list[Result]) -> None:
+    """Names the first failed case of each test, so that even the end of a log has all of them."""
+    for result in results:
+        if result.outcome == "failed" and (found := FAILED_CASE.search(result.output)):
+            print(f"\n{result.name}: {found[1]}\n  {found[2][:CAUSE_WIDTH]}")
+
+
 def print_skips(results: list[Result]) -> None:
     names_by_reason = collections.defaultdict(list)
     for result in results:
@@ -116,6 +126,7 @@ def main() -> int:
         results = [fail_if_tool_is_missing(result) for result in results]
     print_skips(results)
     print_failures(results)
+    print_causes(results)
     counts = collections.Counter(result.outcome for result in results)
     print(f"\n{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped")
     return 1 if counts["failed"] else 0

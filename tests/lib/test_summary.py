@@ -77,6 +77,17 @@ sys.exit("main() has returned")""")
         self.assertEqual(status, 1)
         self.assertRegex(out, r"Failed: a\n.*<&\nwhy\n\n0 passed, 1 failed, 0 skipped\n$")
 
+    def test_the_last_lines_have_the_cause_of_every_failure(self):
+        script = """import unittest
+class Case(unittest.TestCase):
+    def test_it(self):
+        'unittest prints this line too.'
+        with self.subTest(seed=7): self.fail('why' + '\\ndetail' * 100)
+unittest.main()"""
+        _, out = self.summarize_ctest(a=script, b=script)
+        self.assertRegex(out, r"\na: test_it .*seed=7\)\n  AssertionError: why\n"
+                              r"\nb: test_it .*seed=7\)\n  AssertionError: why\n\n0 passed.*\n$")
+
     def test_a_test_that_could_not_start_has_failed(self):
         status, out = self.summarize_ctest(
             "add_test(c ./missing)\nset_tests_properties(a PROPERTIES FIXTURES_SETUP f)\n"
