@@ -57,7 +57,7 @@ foreach(release IN LISTS since_sixth)
   string(SUBSTRING ${release} 1 -1 rest)
   string(TOLOWER ${rest} rest)
   set(of Of${initial}${rest})
-  list(APPEND classes_of_released_conformance Libraries${of})
+  list(APPEND classes_of_released_conformance Libraries${of} Programs${of})
   list(APPEND classes_of_released_frameworks Bullmq${of} Celery${of} Sidekiq${of})
 endforeach()
 

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lib.main import main
 from lib.programs import bin_folder
 from lib.released import (FIFTH, FOURTH, SIXTH, THIRD, build_release, copy_library_tests,
-                          is_selected, releases_since, repeat_for_later_releases)
+                          is_selected, repeat_for_later_releases)
 
 JOBS = ("test_conformance.Real.test_each_language_submits_to_each",
         "test_conformance.Real.test_drain")
@@ -107,15 +107,24 @@ class NewLibraries(Conformance):
 
     def test_new_libraries_with_old_programs(self) -> None:
         self.run_released_suites({THIRD: [*JOBS, SUPERVISION], FOURTH: [*JOBS, SUPERVISION, STEPS],
-                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL],
-                                  **dict.fromkeys(releases_since(SIXTH), REAL_OF_SIXTH)},
+                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL]},
                                  todays_libraries=True)
 
     def test_new_libraries_with_old_scripted_peers(self) -> None:
         self.run_released_suites({THIRD: [SCRIPTED], FOURTH: [SCRIPTED, FAKE_STEPS],
-                                  FIFTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS],
-                                  **dict.fromkeys(releases_since(SIXTH), SCRIPTED_OF_SIXTH)},
+                                  FIFTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS]},
                                  todays_libraries=True)
+
+
+@repeat_for_later_releases("ProgramsOf{}")
+class ProgramsOfSixth(Conformance):
+    commit = SIXTH
+
+    def test_with_new_libraries(self) -> None:
+        self.run_released_suites({self.commit: REAL_OF_SIXTH}, todays_libraries=True)
+
+    def test_scripted_peers_with_new_libraries(self) -> None:
+        self.run_released_suites({self.commit: SCRIPTED_OF_SIXTH}, todays_libraries=True)
 
 
 if __name__ == "__main__":
