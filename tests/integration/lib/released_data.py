@@ -12,7 +12,6 @@ KINDS = {"work": "cat", "fail": "echo a line >&2; exit 3",
 QUESTIONS = ("list", "limit list", "groups default", "batch list", "batch results b",
              "defaults list", "schedule list")
 NOT_STORED = {"waits"}  # This depends on which workers are connected.
-LAST = "the args of the last commit"
 # the commands that need each of the later formats
 COMMANDS_OF_FORMAT = {
     7: ["limit set --queue=small --max-waiting=1"],
@@ -69,8 +68,15 @@ class Stored(WithMixed, Case):
                 self.muster(*words.format(job=self.behind).split())
         for words in self.more_commands:
             self.muster(*words.split())
-        self.submit("work", f'"{LAST}"', "--delay=1h")
-        self.before = self.read_state()
+        self.store_last_job("the args of the last commit")
+
+    def store_last_job(self, args: str) -> None:
+        self.submit("work", f'"{args}"', "--delay=1h")
+        self.last_args, self.before = args, self.read_state()
+
+    def files_with_last_job(self) -> list[str]:
+        return [name for name in ("data.mdb", "data.wal")
+                if self.last_args.encode() in (self.cluster.data / name).read_bytes()]
 
     def read_state(self) -> dict[str, Any]:
         paused = [queue["queue"] for queue in self.json("queues") if queue["paused"]]

@@ -6,7 +6,7 @@ from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
 from lib.released import FIFTH, FOURTH, SIXTH, THIRD, WithMixed, repeat_for_later_releases
-from lib.released_data import COMMANDS_OF_SIXTH, LAST, NEW, OLD, Stored
+from lib.released_data import COMMANDS_OF_SIXTH, NEW, OLD, Stored
 
 
 class Upgrade(Stored):
@@ -22,9 +22,12 @@ class Upgrade(Stored):
     def fill_and_kill_broker(self) -> None:
         self.start_and_fill_broker(self.writer)
         self.cluster.broker.kill()
-        self.assertEqual([name for name in ("data.mdb", "data.wal")
-                          if LAST.encode() in (self.cluster.data / name).read_bytes()],
-                         ["data.wal"])
+        # The broker writes its log back after 20 s, which a busy machine may need to get here.
+        if "data.mdb" in self.files_with_last_job():
+            self.cluster.start_broker()
+            self.store_last_job("the args of a commit in a new round")
+            self.cluster.broker.kill()
+        self.assertEqual(self.files_with_last_job(), ["data.wal"])
 
     def test_after_a_kill(self) -> None:
         self.fill_and_kill_broker()
