@@ -37,7 +37,7 @@ class Settings(UpCase):
         """Returns the settings that need a restart, by section. The worker is reloaded last."""
         before = len(up.log())
         up.signal(signal.SIGHUP)
-        wait_for(lambda: "SIGHUP: nothing to reload" in up.log()[before:], up.log)
+        wait_for(lambda: "nothing to reload, because `exec`" in up.log()[before:], up.log)
         warnings = re.findall(r"restart `muster up` .* `(\w+)`: (.*)", up.log()[before:])
         return {section: set(keys.split(", ")) for section, keys in warnings}
 
