@@ -102,7 +102,7 @@ int rows_read_record(struct rows *r, struct row *ret)
         if (c->fault)
             return report_quote_error(r, ret->line);
         if (c->used)
-            return utf8_is_text(c->text) ? 0 : decoder_fail_with_encoding_hint(&r->in, c->text);
+            return utf8_is_text(c->text) ? 0 : decoder_fail_not_text(&r->in, c->text);
         if (!c->bytes)
             return MUSTER_ENOTFOUND;
     }
@@ -191,7 +191,7 @@ static int json_row_to_msgpack(struct rows *r, struct slice text, struct row *re
     static const uint8_t levels[] = {0x91, 0x91};
     char why[300];
     if (!utf8_is_text(text))
-        return decoder_fail_with_encoding_hint(&r->in, text);
+        return decoder_fail_not_text(&r->in, text);
     (void)buf_append(&r->value, levels, sizeof levels);
     if (json_to_msgpack((const char *)text.data, text.len, &r->value, why, sizeof why)) {
         const char *column = strstr(why, ", column "),

@@ -35,8 +35,8 @@ static const struct option_row rows[] = {
         delimiter, 0, 0),
     ROW("quoting", OPTION_TEXT, "on|off", "whether quotes enclose fields or are plain text",
         quoting, 0, 0),
-    ROW("encoding", OPTION_TEXT, "ENCODING", "the file's encoding, such as WINDOWS-1252 (UTF-8)",
-        encoding, 0, 0),
+    ROW("encoding", OPTION_TEXT, "ENCODING", "the file's encoding or code page (UTF-8)", encoding,
+        0, 0),
     ROW("skip", OPTION_COUNT, "N", "number of lines to skip before the header", skip, 0,
         UINT32_MAX),
     ROW("columns", OPTION_TEXT, "COLUMN,...", "column names, for a file without a header", columns,
@@ -245,5 +245,16 @@ const struct cli_command cmd_import = {
         "FILE is CSV, TSV, NDJSON or a JSON array, and may be gzipped; - is standard input. Each\n"
         "job receives a slice of the rows as its args, {\"rows\": [...], \"line\": N}, and the\n"
         "jobs form one batch. The whole file is checked first. As long as the batch is kept,\n"
-        "repeating the command submits only the missing jobs.",
+        "repeating the command submits only the missing jobs.\n\n"
+        "Unless you choose \"CSV UTF-8\", Excel saves CSV in the code page of the computer's "
+        "region.\n"
+        "A wrong code page garbles letters without an error, so check the rows with --dry-run.\n"
+        "  WINDOWS-1252  Western Europe, the Americas   WINDOWS-1257  Baltic\n"
+        "  WINDOWS-1250  Central Europe                 WINDOWS-1258  Vietnamese\n"
+        "  WINDOWS-1251  Cyrillic                       GBK           Simplified Chinese\n"
+        "  WINDOWS-1253  Greek                          BIG5          Traditional Chinese\n"
+        "  WINDOWS-1254  Turkish                        CP949         Korean\n"
+        "  WINDOWS-1255  Hebrew                         CP932         Japanese (not in static "
+        "builds)\n"
+        "  WINDOWS-1256  Arabic                         CP874         Thai (not in static builds)",
 };

@@ -176,6 +176,8 @@ class Wheels(Installed):
 
 
 class Archive(Installed, import_encodings.Encodings):
+    is_static = True
+
     def setUp(self):
         super().setUp()
         self.sh(f"tar -xzf '{PACKAGES}'/muster-*-linux-{ARCH}.tar.gz --strip-components=1")
