@@ -101,10 +101,7 @@ static void prepare_workers(json_t *rows)
         json_array_foreach(json_object_get(worker, "warnings"), i, entry)
             note_trouble(worker, "warning", json_text(entry, "code"));
         json_array_foreach(json_object_get(worker, "failing"), i, entry)
-        {
-            const char *status = json_text(entry, "status"); /* older brokers have only one */
-            note_trouble(worker, *status ? status : "cannot_start", json_text(entry, "kind"));
-        }
+            note_trouble(worker, json_text(entry, "status"), json_text(entry, "kind"));
         set_number(worker, "weight", row_number(worker, "rank") * MEASURES_MAX);
     }
 }
