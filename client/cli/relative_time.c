@@ -11,6 +11,9 @@
 #include "client/cron/zone/zones.h"
 #include "muster/error.h"
 #include "proto/base/text/duration.h"
+#include "proto/base/text/utf8.h"
+
+#define SHOWN_BYTES 40 /* of an invalid time, in a message */
 
 /* Parses the whole text with a strptime() format. *at changes only if that succeeds. */
 static bool parse_with_format(const char *text, const char *format, struct tm *at)
@@ -37,9 +40,9 @@ static int parse_absolute_time(const char *text, uint64_t *ret_unix_ms, char why
     int error = time_read(text, ret_unix_ms, why);
     if (error && strstr(why, " is not a time such as "))
         (void)snprintf(why, TIME_WHY_SIZE,
-                       "\"%.40s\" is not a valid time; use a value such as 13:00, yesterday, 90m "
+                       "\"%.*s\" is not a valid time; use a value such as 13:00, yesterday, 90m "
                        "or 2030-01-31T09:00:00Z",
-                       text);
+                       SLICE_FMT(utf8_head(slice_str(text), SHOWN_BYTES)));
     return error;
 }
 

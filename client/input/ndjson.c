@@ -7,8 +7,11 @@
 
 #include "client/input/row_hints.h"
 #include "proto/base/text/nearest.h"
+#include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
+
+#define SHOWN_KEY_BYTES 64 /* of an unknown key, in a message */
 
 struct parser {
     struct ndjson_line *line;
@@ -252,7 +255,7 @@ static int suggest_args_example(struct parser *p, int error)
                                &first, example))
         (void)snprintf(p->why, p->why_size,
                        "unknown key \"%.*s\"; %sput the job's data under args: %s",
-                       first.len < 64 ? (int)first.len : 64, (const char *)first.data,
+                       SLICE_FMT(utf8_head(first, SHOWN_KEY_BYTES)),
                        p->line->alone ? "" : "use `muster import`, or ", example);
     return error;
 }

@@ -42,12 +42,8 @@ static bool split_job_and_data_pairs(struct slice line, row_hint_fn *classify, v
 static void copy_truncated(struct slice text, char out[ROW_HINT_BYTES])
 {
     static const char dots[] = "...";
-    size_t at = 0, bytes;
-    while (at < text.len && (bytes = utf8_sequence(slice_of(text.data + at, text.len - at))) &&
-           at + bytes <= ROW_HINT_BYTES - sizeof dots)
-        at += bytes;
-    (void)snprintf(out, ROW_HINT_BYTES, "%.*s%s", (int)at, (const char *)text.data,
-                   at < text.len ? dots : "");
+    struct slice head = utf8_head(text, ROW_HINT_BYTES - sizeof dots);
+    (void)snprintf(out, ROW_HINT_BYTES, "%.*s%s", SLICE_FMT(head), head.len < text.len ? dots : "");
 }
 
 static int format_job_with_args_example(struct map_writer *job, const struct map_writer *data,

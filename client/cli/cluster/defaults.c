@@ -75,9 +75,9 @@ static enum job_option find_option_or_add_fault(struct scope_file *f, const stru
         nearest_offer(&near, job_option_rows[i].key);
     }
     const char *best = nearest_close(&near);
-    SCOPE_FAULT(f, key, "\"%.64s\" is not an option that can have a default%s%s%s",
-                yaml_cstr(&f->tree, key), best ? "; did you mean \"" : "", best ? best : "",
-                best ? "\"?" : "");
+    SCOPE_FAULT(f, key, "\"%.*s\" is not an option that can have a default%s%s%s",
+                SCOPE_KEY_FMT(yaml_text(&f->tree, key)), best ? "; did you mean \"" : "",
+                best ? best : "", best ? "\"?" : "");
     return JOB_OPTIONS;
 }
 

@@ -13,9 +13,9 @@ static void parse_setting(struct scope_file *f, const struct yaml_pair *pair,
         i++;
     if (i == LIMIT_HOLD)
         SCOPE_FAULT(f, pair->key,
-                    "unknown key \"%.64s\"; expected concurrency, rate or burst; a queue also "
+                    "unknown key \"%.*s\"; expected concurrency, rate or burst; a queue also "
                     "accepts max_waiting and each_group (a map of the first three)",
-                    key);
+                    SCOPE_KEY_FMT(slice_str(key)));
     else if (pair->value->kind != YAML_TEXT)
         SCOPE_FAULT(f, pair->value, "%s must be a single value", key);
     else if (limit_parse_setting(to, i, yaml_cstr(&f->tree, pair->value), false, why))

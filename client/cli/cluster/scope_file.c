@@ -32,7 +32,7 @@ static void parse_kinds_or_queues_map(struct scope_file *f, const struct scope_f
     while (yaml_next_pair(&f->tree, all->value, &one)) {
         struct slice name = yaml_text(&f->tree, one.key);
         if (!name_valid(name))
-            SCOPE_FAULT(f, one.key, "\"%.64s\" is not a valid name", yaml_cstr(&f->tree, one.key));
+            SCOPE_FAULT(f, one.key, "\"%.*s\" is not a valid name", SCOPE_KEY_FMT(name));
         if (one.value->kind != YAML_MAP || one.value->count == 0)
             SCOPE_FAULT(f, one.value, "expected a map of options, as in %s", form->example);
         else

@@ -4,11 +4,15 @@
 #define CLIENT_CLI_CLUSTER_SCOPE_FILE_H
 
 #include "client/cli/cli.h"
+#include "proto/base/text/utf8.h"
 #include "proto/settings/sections.h"
 #include "proto/wire/msg.h"
 
 #define SCOPE_FAULT(f, node, ...)                                                                  \
     yaml_faults_add(&(f)->faults, (node)->line, (node)->column, __VA_ARGS__)
+/* The arguments of "%.*s" for a key in such a message. */
+#define SCOPE_KEY_BYTES    64
+#define SCOPE_KEY_FMT(key) SLICE_FMT(utf8_head(key, SCOPE_KEY_BYTES))
 
 struct scope_file {
     struct yaml_tree tree;

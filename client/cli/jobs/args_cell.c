@@ -5,7 +5,6 @@
 
 #include "client/cli/term/table.h"
 #include "client/lib/reply_fields.h"
-#include "proto/base/compare.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/utf8.h"
 #include "proto/json/json.h"
@@ -51,7 +50,8 @@ static json_t *make_cell(struct slice text, bool keep_whole, struct slice word)
     buf_init(&escaped, SIZE_MAX / 2);
     buf_printf(&escaped, "%s", from ? "…" : "");
     slice_skip(&text, from);
-    append_escaped(&escaped, slice_of(text.data, (size_t)min_u64(text.len, ARGS_CELL_PREVIEW)));
+    append_escaped(&escaped,
+                   text.len > ARGS_CELL_PREVIEW ? utf8_head(text, ARGS_CELL_PREVIEW) : text);
     if (!buf_append(&escaped, "", 1)) {
         const char *line = (const char *)escaped.data;
         cell = keep_whole ? json_string(line) : table_cut(line, ARGS_CELL_WIDTH);

@@ -12,6 +12,7 @@
 #include "proto/base/map.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/writable.h"
+#include "proto/base/text/utf8.h"
 #include "proto/base/text/words.h"
 
 #define TIME_PATTERN "????[-]??[-]??T??:??:??.???Z "
@@ -75,11 +76,11 @@ static struct slice format_line(const struct cli *cli, const char *level, const 
                                 char room[PIPE_BUF])
 {
     char clock[DEV_CLOCK_BYTES];
-    size_t len = strcspn(text, "\n");
+    struct slice line = utf8_head(slice_of(text, strcspn(text, "\n")), TEXT_MAX);
     const char *colour = *level == 'e' ? "red" : *level == 'w' ? "yellow" : "cyan";
     dev_log_format_clock(cli, clock);
-    (void)snprintf(room, PIPE_BUF, "%s %s%.*s%s\n", clock, cli_colour(cli, colour),
-                   len < TEXT_MAX ? (int)len : TEXT_MAX, text, cli_colour(cli, "reset"));
+    (void)snprintf(room, PIPE_BUF, "%s %s%.*s%s\n", clock, cli_colour(cli, colour), SLICE_FMT(line),
+                   cli_colour(cli, "reset"));
     return slice_str(room);
 }
 

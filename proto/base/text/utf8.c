@@ -84,6 +84,12 @@ size_t utf8_cut_at_end(struct slice part)
     return 0;
 }
 
+struct slice utf8_head(struct slice text, size_t max_bytes)
+{
+    struct slice head = slice_of(text.data, text.len < max_bytes ? text.len : max_bytes);
+    return slice_of(head.data, head.len - utf8_cut_at_end(head));
+}
+
 int utf8_mend(struct slice text, struct buf *out)
 {
     static const uint8_t replacement[] = {0xEF, 0xBF, 0xBD};

@@ -16,6 +16,8 @@ bool utf8_is_text(struct slice text);
  * earlier character, and at its end that begin an incomplete one. */
 size_t utf8_cut_at_start(struct slice part);
 size_t utf8_cut_at_end(struct slice part);
+/* Returns the first `max_bytes` of the text, without an incomplete character at their end. */
+struct slice utf8_head(struct slice text, size_t max_bytes);
 /* Appends the character as UTF-8. It must be at most U+10FFFF, and must not be a surrogate.
  * Returns 0 or the buffer's error. */
 int utf8_append(struct buf *out, uint32_t character);

@@ -89,6 +89,7 @@ static void test_cut_anywhere(void **state)
         assert_int_equal(utf8_cut_at_end(slice_of(text, at)), before[at]);
         assert_int_equal(utf8_cut_at_end(slice_of(text + at - before[at], before[at])), before[at]);
         assert_int_equal(utf8_cut_at_start(slice_str(text + at)), after[at]);
+        assert_int_equal(utf8_head(slice_str(text), at).len, at - before[at]);
     }
 }
 
