@@ -17,6 +17,7 @@
 #include "broker/store/store.h"
 #include "broker/store/wal/wal_file.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/os/terminal.h"
 #include "proto/base/text/text.h"
 
 #define REASON_BYTES  1024
@@ -34,7 +35,8 @@ struct screen {
 
 static void screen_begin(struct screen *s)
 {
-    *s = (struct screen){.terminal = isatty(STDERR_FILENO) == 1, .begun_ms = clock_ms()};
+    *s = (struct screen){.terminal = terminal_takes_escape_codes(STDERR_FILENO),
+                         .begun_ms = clock_ms()};
 }
 
 static void screen_clear(struct screen *s)

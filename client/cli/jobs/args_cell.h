@@ -6,7 +6,7 @@
 
 #include "proto/base/slice.h"
 
-#define ARGS_CELL_WIDTH   40  /* characters */
+#define ARGS_CELL_WIDTH   40  /* columns */
 #define ARGS_CELL_PREVIEW 256 /* bytes to request from the broker, enough for a long path */
 
 /* Returns the args of a job's map as a new string, or NULL if it has none. Control characters and

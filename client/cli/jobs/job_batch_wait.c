@@ -190,7 +190,7 @@ static int poll_until_none_pending(struct waiting *w, muster_reply_t **reply)
         if (error) {
             cli_put_absence(w->cli, w->cli->broker, absence);
             progress_line(&w->line, absence, clock_ms());
-        } else if (w->line.shown) {
+        } else if (w->line.redraws) {
             draw_progress(w);
         } else if (clock_ms() >= w->stages_due_ms) {
             w->stages_due_ms = report_parked_stage(w) ? UINT64_MAX : clock_ms() + STAGES_CHECK_MS;

@@ -2,6 +2,7 @@
 #include "client/cli/term/progress.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -9,6 +10,9 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/term/table.h"
+#include "client/cli/term/width.h"
+#include "proto/base/os/terminal.h"
+#include "proto/base/text/utf8.h"
 
 #define BAR_WIDTH  30
 #define REDRAW_MS  100
@@ -18,25 +22,28 @@
 
 void progress_begin(struct progress *p, bool wanted, uint64_t total, uint64_t now_ms)
 {
-    *p = (struct progress){
-        .shown = wanted && isatty(STDERR_FILENO), .total = total, .begun_ms = now_ms};
+    *p = (struct progress){.shown = wanted && isatty(STDERR_FILENO),
+                           .redraws = wanted && terminal_takes_escape_codes(STDERR_FILENO),
+                           .total = total,
+                           .begun_ms = now_ms};
 }
 
 /* A line that reaches the last column may wrap. */
-static size_t room(void)
+static int room(void)
 {
     struct winsize size;
     bool known = ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 1;
-    return known && size.ws_col < LINE_BYTES ? size.ws_col - 1u : LINE_BYTES - 1;
+    return known ? size.ws_col - 1 : INT_MAX;
 }
 
 void progress_line(struct progress *p, const char *text, uint64_t now_ms)
 {
     char line[LINE_BYTES];
-    if (!p->shown)
+    if (!p->redraws)
         return;
     p->drawn_ms = now_ms;
-    (void)snprintf(line, sizeof line, "%.*s", (int)room(), text);
+    struct slice head = utf8_head(width_head(text, room()), sizeof line - 1);
+    (void)snprintf(line, sizeof line, "%.*s", SLICE_FMT(head));
     fputs(CLEAR_LINE, stderr);
     cli_put(stderr, line, "");
     (void)fflush(stderr);
@@ -74,7 +81,7 @@ void progress_show(struct progress *p, uint64_t done, uint64_t count, const char
                    uint64_t now_ms)
 {
     char text[160], bar[BAR_WIDTH + 1], left[LEFT_BYTES];
-    if (!p->shown || now_ms - p->drawn_ms < REDRAW_MS)
+    if (!p->redraws || now_ms - p->drawn_ms < REDRAW_MS)
         return;
     double seconds = (double)(now_ms - p->begun_ms) / 1000;
     double rate = seconds > 0 ? (double)count / seconds : 0;
@@ -92,6 +99,6 @@ void progress_show(struct progress *p, uint64_t done, uint64_t count, const char
 
 void progress_clear(struct progress *p)
 {
-    if (p->shown && p->drawn_ms)
+    if (p->drawn_ms)
         fputs(CLEAR_LINE, stderr);
 }

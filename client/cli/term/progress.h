@@ -1,5 +1,5 @@
 /* progress.h: a line on standard error that is redrawn, such as a progress bar; only on a
- * terminal. */
+ * terminal that takes escape codes. */
 #ifndef CLIENT_CLI_TERM_PROGRESS_H
 #define CLIENT_CLI_TERM_PROGRESS_H
 
@@ -10,7 +10,8 @@
 #define PROGRESS_DURATION_BYTES 32
 
 struct progress {
-    bool shown;
+    bool shown;     /* someone is watching a terminal, and may be told things in plain lines */
+    bool redraws;   /* the line itself is drawn */
     uint64_t total; /* 0: unknown */
     uint64_t begun_ms, drawn_ms;
 };

@@ -10,7 +10,7 @@ struct screen_size {
 };
 
 /* Switches to the alternate screen, and delivers keys at once, without echo. Call it before
- * anything is printed to stdout, which must be a terminal. */
+ * anything is printed to stdout, which must be a terminal that takes escape codes. */
 void screen_open(void);
 void screen_close(void);
 struct screen_size screen_size(void);

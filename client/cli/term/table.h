@@ -48,7 +48,7 @@ const struct table_column *table_fit(const struct cli *cli,
                                      const struct table_column *const *layouts, size_t count,
                                      const json_t *array);
 /* If the table is too wide for the terminal, cuts the texts of this key in the middle, down to
- * `least` characters. */
+ * `least` columns. */
 void table_squeeze(const struct cli *cli, const struct table_column *columns, const json_t *array,
                    const char *key, int least);
 /* The same, at their end. */
@@ -59,7 +59,7 @@ void table_narrow(const struct cli *cli, struct table_column *columns, const jso
                   const struct table_narrowing *cuts);
 /* The width of the terminal; INT_MAX if the output is not a terminal. */
 int table_room(const struct cli *cli);
-/* The text, or "its beginn…" with this width. */
+/* The text, or "its beginn…" in at most this many columns. */
 json_t *table_cut(const char *text, int width);
 /* "0.4ms", "1.5s", "3m20s", "2h05m", "4d01h". */
 void table_duration(char *text, size_t size, double ms);

@@ -309,7 +309,7 @@ append_events_to_feed() {
 
 show_progress() {
     append_events_to_feed
-    if [ -t 1 ]; then
+    if [ -t 1 ] && [ "${TERM:-}" != dumb ]; then
         erase_progress
         note=", limit $RATE"
         [ -z "$lifted" ] || note=

@@ -1,14 +1,23 @@
 """Tables of jobs, workers and progress fit the terminal's width, and pipes get them uncut."""
 import itertools
 import json
+import re
+import unicodedata
 
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.terminal import run_in_terminal
+from lib.terminal import LiveTerminal, run_in_terminal
 
 TELLS = ('while [ ! -e "$GATES/end" ]; do echo "progress 420/1000 reading the märz.csv of the '
          'warehouse in Rotterdam, sheet four of seven, for the second time" >&3; sleep 0.2; done')
+
+TEXTS = ("plain words ", "ご注文の商品", "🎉📦 sent ", "Vie\u0323\u0302t ")
+
+
+def columns(text):
+    return sum(0 if unicodedata.combining(c) else 2 if unicodedata.east_asian_width(c) in "WF"
+               else 1 for c in text)
 
 
 class Widths(Case):
@@ -83,6 +92,42 @@ class Widths(Case):
                 self.assertRegex(line, r"^[\d:.]{12} \w{13} \[[#.]{20}\] 42 %  420/1000  reading")
         piped = self.muster("monitor", "progress", "--count=1").out.splitlines()[-1]
         self.assertRegex(piped, r" progress\.default .* the second time .* worker=import-host")
+
+
+class OtherScripts(Case):
+    def setUp(self):
+        super().setUp()
+        self.cluster.environment |= {"LANG": "C", "LC_ALL": "C"}
+
+    def test_tables_fit_and_line_up(self):
+        for text in TEXTS:
+            self.submit("mail", json.dumps({"subject": text * 30}), f"--group={text * 9}")
+        for width in 79, 80, 120:
+            title, *rows = run_in_terminal(self.cluster, width, "list")[1]
+            self.assertEqual(len(rows), len(TEXTS))
+            for row in rows:
+                self.assertLessEqual(columns(row), width, row)
+                self.assertEqual(columns(row[:row.index("ready")]), title.index("STATE"), row)
+                self.assertNotRegex(row, "…[\u0302\u0323]|Vie\u0323?…|\\\\x")
+
+    def test_a_progress_line_fills_the_terminal_with_whole_characters(self):
+        tells = (f'echo "progress 1/2 {"語" * 60}" >&3; '
+                 'until [ -e "$GATES/gate" ]; do sleep 0.02; done')
+        self.cluster.start_worker(kinds={"tells": tells})
+        job = self.submit("tells")
+        for width in 60, 61:
+            waits = LiveTerminal(self.cluster, "wait", job, columns=width)
+            self.addCleanup(waits.close)
+            shown = wait_for(lambda: re.search(r"\x1b\[K(\[#.*?)\r", waits.output()), "a bar")[1]
+            self.assertRegex(shown, " 語+$")
+            self.assertIn(columns(shown), (width - 2, width - 1))
+        self.cluster.open_gate()
+
+    def test_messages_quote_whole_characters(self):
+        word = "語" * 40
+        for words, stdin in ((("list", f"--since={word}"), None),
+                             (("submit", "--file=-"), json.dumps({"kind": "a", word: 1}))):
+            self.assertIn('語"', self.cluster.muster(*words, stdin=stdin).err)
 
 
 if __name__ == "__main__":

@@ -74,6 +74,7 @@ class Cluster:
         self.environment["HANDLER_LOG"] = str(self.handler_log)
         self.environment["HANDLERS"] = str(HANDLERS)
         self.environment["GATES"] = str(self.folder)
+        self.environment["TERM"] = "xterm"  # CI systems may set "dumb".
         self.started = 0
 
     # ---- programs ----
