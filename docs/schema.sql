@@ -17,8 +17,7 @@
 
 CREATE SCHEMA muster;
 
--- A broker refuses to start if this table lists a version that it does not know. Migrations that
--- the previous release can ignore are not listed.
+-- A broker refuses to start if this table lists a version that it does not know.
 CREATE TABLE muster.version (
     version int4 PRIMARY KEY,
     since timestamptz NOT NULL DEFAULT now()

@@ -24,7 +24,7 @@ enum serving_part { SERVING_BEAT, SERVING_COMMIT, SERVING_PARTS };
 #define STANDBY_LAGS_MS 3000
 
 /* Special values of the digest of a broker's keys. */
-#define DIGEST_UNKNOWN       0u /* versions before 0.4.0 publish no digest */
+#define DIGEST_UNKNOWN       0u /* the standby has not published one yet */
 #define DIGEST_MISCONFIGURED 1u /* it could not serve: a key file or an address is unusable */
 #define DIGEST_NO_KEYS       2u /* it runs without keys */
 

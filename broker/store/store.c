@@ -482,9 +482,13 @@ void store_close(struct store **store)
         engine_destroy(store_detach(store));
 }
 
-static int raise_epoch(struct store *s)
+/* The format rises here, where a full disk is handled. Commands that only inspect or copy a store
+ * leave it as it is. */
+static int raise_epoch_and_format(struct store *s)
 {
     int error = tx_begin(s);
+    if (!error)
+        error = meta_put_number(s, META_FORMAT, STORE_FORMAT);
     if (!error)
         error = meta_put_number(s, META_EPOCH, s->epoch + 1);
     if (!error)
@@ -499,12 +503,12 @@ static int raise_epoch(struct store *s)
 
 static int boot(struct store *s, void *arg)
 {
-    int error = raise_epoch(s);
+    int error = raise_epoch_and_format(s);
     while (error == MUSTER_ENOSPACE && engine_release(s->engine)) {
         error = tx_abort(s); /* retain() may have counted jobs that are still there */
         s->why[0] = '\0';
         if (!error)
-            error = raise_epoch(s);
+            error = raise_epoch_and_format(s);
     }
     if (error)
         return error;

@@ -20,9 +20,6 @@ static const struct {
 /* The oldest schema that a broker can serve. Later migrations only add arguments to
  * muster.submit(), so they are optional and can be applied while brokers run. */
 #define VERSION_SERVED 5
-/* The highest number in muster.version; later migrations are recognized by their objects. With a
- * higher one, a standby of 0.2.0 would count as ready, and then refuse to take over. */
-#define VERSION_RECORDED 6
 
 /* ---- the version ---- */
 
@@ -41,7 +38,7 @@ static int read_version(struct db *db, uint64_t *ret)
     int error = has_object(db, "version", &found);
     if (!error && found)
         error = db_query_numbers(db, ret, 1, "SELECT max(version) FROM muster.version");
-    while (!error && found && *ret < VERSION) { /* muster.version may have lost its rows */
+    while (!error && found && *ret < VERSION) { /* releases up to 0.6.0 recorded at most 6 */
         error = has_object(db, migrations[*ret].object, &found);
         if (!error && found)
             ++*ret;
@@ -196,10 +193,10 @@ static int apply_migrations(struct db *db, struct buf *ret_text)
         error = db_run_script(db, migrations[i].sql);
     if (!error)
         error = db_run(db,
-                       "DO $$ BEGIN IF NOT EXISTS (SELECT FROM muster.version WHERE version = %d)"
-                       " THEN INSERT INTO muster.version SELECT generate_series(1, %d)"
+                       "DO $$ BEGIN IF NOT EXISTS (SELECT FROM muster.version WHERE version = %zu)"
+                       " THEN INSERT INTO muster.version SELECT generate_series(1, %zu)"
                        " ON CONFLICT DO NOTHING; END IF; END $$",
-                       VERSION_RECORDED, VERSION_RECORDED);
+                       VERSION, VERSION);
     if (error)
         return error;
     if (from == VERSION)

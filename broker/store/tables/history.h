@@ -42,7 +42,7 @@ struct history_job {
     const struct attempt *last; /* NULL: nothing but worker, started and finished */
     struct slice earlier;       /* encoded by attempt_encode(), each after its length */
     struct slice steps;         /* encoded by steps_pack() */
-    struct slice args;          /* encoded last, where older programs ignore them */
+    struct slice args;          /* encoded last, and missing in older rows */
     bool log_follows;           /* its run goes on; gets a row of its own, for history_add_log() */
     bool removed;               /* as job_is_removed() */
 };

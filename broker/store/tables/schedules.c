@@ -79,7 +79,6 @@ static int drop_schedule(struct store *s, struct op *op)
     return error ? error : row_put_empty(s, TABLE_SCHEDULE_GONE, key_u32(&k, number));
 }
 
-/* Stored in META, where older programs ignore unknown rows. */
 static int put_source(struct store *s, const struct op *op)
 {
     struct key k = {0};
