@@ -1,6 +1,5 @@
 /* flags.h: parses the command line of musterd, muster-worker, muster-web and muster-alerts, and
- * adds --help, --usage and --version to each. A flag may be shortened while it stays unique, and
- * may follow the arguments. (muster itself has commands, and takes only whole names.) */
+ * adds --help, --usage and --version to each. A flag may follow the arguments. */
 #ifndef PROTO_SETTINGS_FLAGS_H
 #define PROTO_SETTINGS_FLAGS_H
 
@@ -11,7 +10,7 @@
 
 struct flag {
     const char *name;  /* without dashes */
-    int letter;        /* the short form, or 0 */
+    int letter;        /* the short form of a flag that needs a value, or 0 */
     const char *value; /* the value's name in --help; NULL: the flag needs no value */
     const char *about;
     const char *def;     /* the default, for --help; NULL if `about` has it, or there is none */
@@ -38,6 +37,7 @@ enum flags_result {
     FLAGS_WRONG    /* `why` has the mistake, and may quote control characters */
 };
 
+/* argv[argc] must be NULL, as it is in main(). */
 enum flags_result flags_parse(const struct command_line *line, int argc, char **argv, void *user,
                               char *why, size_t why_size);
 /* Prints the line of --version, for a program that parses its flags in another way. */

@@ -85,7 +85,7 @@ static int refuse_command_line_options(const struct up *up)
     static const struct {
         enum section section;
         const char *key;
-    } rows[] = {{SECTION_WEB, "just-check"},
+    } rows[] = {{SECTION_WEB, "only-check"},
                 {SECTION_WEB, "only-health"},
                 {SECTION_WEB, "fd"},
                 {SECTION_WORKER, "only-check"}};

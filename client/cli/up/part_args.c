@@ -271,8 +271,7 @@ static void build_web_check_args(struct words *w, const struct up *up)
     uint8_t hash[TOKEN_HASH_BYTES];
     bool own = data_dir_provides_tokens(up);
     add_web_and_address(w, up);
-    /* The name --only-check would break abbreviations of --only-health. */
-    add_word(w, "--just-check");
+    add_word(w, "--only-check");
     if (own && up->data && access(data_dir_tokens_path(up, path), F_OK) == 0)
         add_option(w, "tokens", path);
     else if ((own || warn_if_tokens_depend_on_listen(up)) && !token_from_environment() &&

@@ -96,7 +96,7 @@ class EachSetting(CheckCase):
                        "--public-url=jobs.example", "--public-url=https://jobs.example",
                        "--tokens=missing", "--tokens=file"):
             self.assertTrue(self.compare("muster-web", *ANY_PORT, "--broker=ipc://nobody", option,
-                                         flag="--just-check"), option)
+                                         flag="--only-check"), option)
 
 
 class Together(CheckCase):

@@ -39,5 +39,5 @@
 
 # Used only by muster up.
 #only-health: false
-#just-check: false
+#only-check: false
 #fd: 0
