@@ -18,7 +18,6 @@
 #include "client/web/http/params.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/body_limit.h"
-#include "client/web/request/job_batch_scope.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/redact.h"
 #include "client/web/request/submit_queue.h"
@@ -85,7 +84,6 @@ struct bulk {
     bool watch_tokens;  /* only on request, since they take a quarter of the time */
     struct buf batches; /* for watch tokens: submit_batch_name_hash() of each member */
     size_t out_batches;
-    struct job_batch_scope scope;
     struct sequence sequence;
     char text[ANSWER_BYTES]; /* the line of the answer that is being sent */
     size_t text_len, text_sent;
@@ -219,6 +217,8 @@ static void on_ack(void *user, const struct muster_ack *ack)
     struct bulk *b = ((struct chunk *)((uintptr_t)e & ~(uintptr_t)(CHUNK_BYTES - 1)))->bulk;
     b->unacked--;
     b->progress_ms = clock_ms();
+    if (ack->error == MUSTER_EDENIED && b->request)
+        admission_log_refusal(b->request, ack->text);
     if (ack->error) {
         set_line_error(b, e, ack->error, ack->text);
     } else {
@@ -285,8 +285,6 @@ static int submit_line_job(struct bulk *b, struct slice text)
         add_idempotency_key(b, &line->job, key);
         error = check_job_shard_available(b, &line->job);
     }
-    if (!error)
-        error = job_batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
     if (!error) {
         line->job.temporary_key = b->temporary_keys;
         line->job.in_order = b->in_order;
@@ -488,7 +486,6 @@ static void on_request_end(struct request *r)
     struct bulk *b = r->state;
     pending_remove(&b->pending);
     list_remove(&b->queued.link);
-    job_batch_scope_fini(&b->scope);
     b->request = NULL;
     if (b->unacked == 0)
         bulk_free(b);

@@ -6,7 +6,7 @@
 #include "client/lib/client.h"
 #include "client/web/api/submit.h"
 #include "client/web/http/params.h"
-#include "client/web/request/job_batch_scope.h"
+#include "client/web/request/admission.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/redact.h"
 #include "client/web/request/submit_queue.h"
@@ -21,7 +21,6 @@
 struct submit {
     struct pending pending;
     struct queued_submit queued;
-    struct job_batch_scope scope;
     uint64_t batch;   /* the job's submit_batch_name_hash() */
     bool handed_over; /* the client's handle has accepted the job */
     char kind[NAME_MAX_BYTES + 1], queue[NAME_MAX_BYTES + 1];
@@ -29,7 +28,6 @@ struct submit {
 
 static void submit_free(struct submit *s)
 {
-    job_batch_scope_fini(&s->scope);
     list_remove(&s->queued.link);
     free(s);
 }
@@ -64,6 +62,8 @@ const char *submit_error_suffix(int error)
 
 static void answer_refused(struct request *r, const struct muster_ack *ack)
 {
+    if (ack->error == MUSTER_EDENIED)
+        admission_log_refusal(r, ack->text);
     answer_problem(r, ack->error, "%s%s", ack->text ? ack->text : "",
                    submit_error_suffix(ack->error));
     if (ack->error == MUSTER_ECONFLICT && ack->id)
@@ -235,7 +235,6 @@ static bool send_job(struct submit *s, struct new_job *job)
     job->user = s;
     s->batch = submit_batch_name_hash(r, job);
     int error = client_check_shard(r->web->client, job);
-    error = error ? error : job_batch_scope_check(&s->scope, r, job, why, sizeof why);
     error = error ? error : submit_send(r->web, job, why, sizeof why);
     if (error == MUSTER_EFULL) {
         submit_queue_add(r->web, &s->queued);

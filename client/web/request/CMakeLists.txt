@@ -1,5 +1,5 @@
 # What handlers share.
 target_sources(
   muster_web PRIVATE
-  admission.c audit.c body_limit.c job_batch_scope.c pending.c redact.c retry_delay.c
+  admission.c audit.c body_limit.c pending.c redact.c retry_delay.c
   submit_queue.c token_scope.c)

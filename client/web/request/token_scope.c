@@ -90,10 +90,14 @@ bool token_scope_require_operator(struct request *r, const char *what)
     return false;
 }
 
-bool token_scope_allows_submit(const struct request *r, const struct new_job *job, char *why,
+bool token_scope_allows_submit(const struct request *r, struct new_job *job, char *why,
                                size_t why_size)
 {
     const struct job_value *queue = &job->options.values[JOB_OPTION_queue];
+    bool names_batch = job_option_text(&job->options, JOB_OPTION_batch).len ||
+                       job_option_text(&job->options, JOB_OPTION_after).len;
+    if (names_batch && !grant_is_unrestricted(&r->grant))
+        job->within = &r->grant.token->queues;
     return token_scope_allows_queue(r, slice_of(queue->text, queue->number), why, why_size);
 }
 

@@ -21,8 +21,9 @@ bool token_scope_require_operator(struct request *r, const char *what);
 /* Whether the token is for a queue. If not, logs that and sets `why`, but does not answer. */
 bool token_scope_allows_queue(const struct request *r, struct slice queue, char *why,
                               size_t why_size);
-/* Like token_scope_allows_queue(), for the queue of a new job. */
-bool token_scope_allows_submit(const struct request *r, const struct new_job *job, char *why,
+/* Like token_scope_allows_queue(), for the queue of a new job. Also sets job->within, so that the
+ * broker refuses the job if it would join or seal a batch of another queue. */
+bool token_scope_allows_submit(const struct request *r, struct new_job *job, char *why,
                                size_t why_size);
 /* Appends a msgpack array of maps to a buffer, without those whose "queue" is out of scope. */
 void token_scope_filter_list(const struct request *r, struct slice array, struct buf *to);
