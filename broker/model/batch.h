@@ -81,7 +81,7 @@ struct job_view {
     struct slice waits_text;  /* with figures; empty: the reason's own */
     uint64_t waits_job;       /* that it waits behind, or that set the hold */
     bool running;             /* shown as running, by `worker` since started_ms */
-    bool stall_unwatched;     /* the job runs on an older worker that does not enforce `stall` */
+    bool stall_unwatched;     /* the job runs on a worker that does not enforce `stall` */
     bool stopping;            /* cancelled, but its run has not ended yet */
     uint8_t order;            /* enum order_effect: the result of an order about it */
     struct progress progress; /* of the current run, or of the last one that reported any */

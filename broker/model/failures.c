@@ -23,8 +23,7 @@ void failures_add_uncounted(struct job_head *h, uint32_t max_attempts)
     if (job_used_attempts(h) > 0)
         return;
     h->failures++;
-    /* An older broker knows only the second flag, and forgives these failures because of it. */
-    h->flags |= JOB_UNCOUNTED | JOB_ADVANCED;
+    h->flags |= JOB_UNCOUNTED;
 }
 
 void failures_drop_uncounted(struct job_head *h)

@@ -32,7 +32,7 @@ enum job_flag {
     JOB_NOT_NEEDED = 1 << 19,     /* to be cancelled: it waits for a failure, and all completed */
     JOB_STEPS = 1 << 20,          /* it has steps, and so a row by ID; only the store knows this */
     JOB_ASLEEP = 1 << 21,         /* scheduled, and waiting for a step; set by the store */
-    /* its process ended when it last ran; only a hint for workers, which older brokers ignore */
+    /* its process ended when it last ran; only a hint for workers */
     JOB_INTERRUPTED = 1 << 22,
     /* its `failures` have used no attempts, since the application has retried them itself */
     JOB_UNCOUNTED = 1 << 23,

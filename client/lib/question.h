@@ -49,8 +49,7 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
  * With `more`, a broker has stopped early. */
 struct ask ask_count(const struct muster_filter *filter, const struct client_search *search,
                      uint64_t before, uint64_t most);
-/* Asks for only the start of values above `bytes` in the jobs of the reply; 0: for whole values,
- * which older brokers send in any case. */
+/* Asks for only the start of values above `bytes` in the jobs of the reply; 0: for whole values. */
 void ask_preview(struct ask *a, uint32_t bytes);
 struct ask ask_parked_all(enum muster_parked_action action, const struct muster_filter *filter);
 /* Builds one step of a cancel by filter. `before` is the reply to the previous step, as for

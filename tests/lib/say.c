@@ -306,6 +306,12 @@ static void unserved(struct buf *out, const struct namer *n, const struct action
     text(out, "served_in", a->event.text);
 }
 
+static void offset_ignored(struct buf *out, const struct namer *n, const struct action *a)
+{
+    (void)n;
+    text(out, "schedule", a->event.schedule);
+}
+
 static void reply_steps(struct buf *out, const struct namer *n, const struct action *a)
 {
     const struct op *op = a->answer.read;
@@ -358,6 +364,7 @@ void say_action(struct buf *out, const struct namer *n, const struct action *a)
         [ACT_REPLY_DEFAULTS] = {"DEFAULTS", reply_defaults},
         [ACT_PUBLISH] = {"PUBLISH", publish},
         [ACT_UNSERVED] = {"UNSERVED", unserved},
+        [ACT_OFFSET_IGNORED] = {"OFFSET_IGNORED", offset_ignored},
         [ACT_FATAL] = {"FATAL", failure},
     };
     if (!table[a->type].name)

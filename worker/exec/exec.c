@@ -183,8 +183,7 @@ static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
     copy_name(job.schedule, name);
     run_nominal_time(x->run, job.nominal_time);
     snprintf(job.attempt, sizeof job.attempt, "%u", muster_run_attempt(x->run));
-    if (muster_run_max_attempts(x->run))
-        snprintf(job.max_attempts, sizeof job.max_attempts, "%u", muster_run_max_attempts(x->run));
+    snprintf(job.max_attempts, sizeof job.max_attempts, "%u", muster_run_max_attempts(x->run));
     snprintf(job.run_timeout_ms, sizeof job.run_timeout_ms, "%llu",
              (unsigned long long)muster_run_timeout_ms(x->run));
     snprintf(job.arg, sizeof job.arg, "%.*s", SLICE_FMT(x->arg));

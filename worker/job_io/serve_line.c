@@ -108,7 +108,7 @@ int serve_line_job(muster_run_t *run, struct buf *out)
                      muster_run_attempt(run), muster_run_token(run, token),
                      (unsigned long long)muster_run_timeout_ms(run));
     err = msgpack_to_json(slice_of(args, args_len), out);
-    if (!err && muster_run_max_attempts(run))
+    if (!err)
         err = buf_printf(out, ",\"max_attempts\":%u", muster_run_max_attempts(run));
     if (!err)
         err = put_text("meta", slice_of(meta, meta_len), out);

@@ -56,7 +56,7 @@ struct session {
     bool strict, all_kinds;
     bool awaits_acks;     /* as in HELLO */
     bool shows_logs;      /* it accepts LOG */
-    bool watches_stall;   /* it enforces `stall`; older workers do not */
+    bool watches_stall;   /* it enforces `stall`, which is optional in the protocol */
     bool full;            /* its socket accepts no more; wait until it sends something */
     bool uploading;       /* a long message is arriving, behind which its results would wait */
     bool missed;          /* see core_worker_missed() */

@@ -53,7 +53,7 @@ static void ask_worker_for_log(struct core *core, const struct event *e, const s
 {
     const struct session *s = job->session;
     if (s->route && !s->shows_logs) {
-        request_refuse(core, e, MUSTER_EUNKNOWN_TYPE, WHY_OLD_WORKER);
+        request_refuse(core, e, MUSTER_EUNKNOWN_TYPE, WHY_NO_LIVE_LOG);
         return;
     }
     struct log_question like = {.number = core->log_number + 1,
@@ -136,8 +136,8 @@ static const struct attempt *find_attempt(const struct job_view *view, uint32_t 
     return at > 0 ? &view->attempts[at - 1] : NULL;
 }
 
-/* The store has only the end of the log, which may begin with messages of an older worker. So a
- * client that has read `known` bytes gets the rest, counted from the end. */
+/* The store has only the end of the log, so a client that has read `known` bytes gets the rest,
+ * counted from the end. */
 static void fill_reply_from_attempt(const struct attempt *attempt, uint64_t known, struct action *a)
 {
     size_t len = attempt->log.len;

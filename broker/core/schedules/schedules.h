@@ -34,6 +34,7 @@ struct schedule {
     struct schedule_def def;   /* slices lie in blob */
     bool deleted;              /* kept for a while, to be reported */
     bool paused;
+    bool warned_of_offset;
     uint64_t through_ms; /* nominal times up to this one are judged or not owed */
     uint64_t kept_ms;    /* what may be reported of that when `batch` is stored */
     uint64_t owed_ms;    /* since it was put, changed or resumed */

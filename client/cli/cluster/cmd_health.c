@@ -117,7 +117,7 @@ static int add_broker(const struct cli *cli, json_t *health, const char *endpoin
         add_entry(health, "reasons", err_code(error), json_string(err_text(error)), endpoint);
         status = endpoint ? (int)cli_exit_of(error) : cli_reply_error(cli, error, reply, "");
     } else if (!json_is_object(own)) {
-        status = cli_error(cli, MUSTER_EPROTO, "the broker is too old to report its health");
+        status = cli_error(cli, MUSTER_EPROTO, BROKER_TOO_OLD);
     }
     for (const char *const *list = (const char *[]){"reasons", "warnings", NULL}; *list; list++)
         json_array_foreach(json_object_get(own, *list), i, entry)

@@ -66,9 +66,8 @@ static json_t *cell_of(struct slice args, bool is_cut, struct slice word)
     struct wire_token value;
     if (wire_read(&reader, &value) || value.kind == WIRE_NIL)
         return NULL;
-    /* An older broker ignores the preview, and sends args of any size. */
     if (value.kind == WIRE_STR || value.kind == WIRE_BIN)
-        return make_cell(value.bytes, !is_cut && args.len <= ARGS_CELL_PREVIEW, word);
+        return make_cell(value.bytes, !is_cut, word);
 
     struct buf json;
     buf_init(&json, SIZE_MAX / 2);

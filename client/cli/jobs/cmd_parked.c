@@ -141,7 +141,7 @@ static int tell_deleted(struct jobs_out *out, const muster_reply_t *before,
             continue;
         if (field_is_job(is, after, &ignored))
             continue;
-        if (field_bool(is, "changed", true)) /* older brokers do not say it */
+        if (field_bool(is, "changed", false))
             jobs_take(out, was);
         else if (named)
             jobs_miss(out, field_job_id(was), MUSTER_EGONE);

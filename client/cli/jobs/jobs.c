@@ -165,7 +165,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
     for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
         print_unless_false(cli, job, plain[i]);
     if (json_is_string(json_object_get(job, "unwatched")))
-        printf("%-*s the worker is too old to enforce the %s option\n", TABLE_FIELD_WIDTH, "",
+        printf("%-*s the worker does not enforce the %s option\n", TABLE_FIELD_WIDTH, "",
                json_string_value(json_object_get(job, "unwatched")));
     print_group(cli, job);
     print_progress(cli, job);
@@ -358,9 +358,10 @@ size_t jobs_order_size(const struct cli *cli, const uint64_t *ids, size_t count)
     if (cli_list_preview(cli) || count <= FEW_JOBS)
         return count;
     muster_reply_t *reply;
-    /* An older broker ignores the preview. Other errors are left for the order to report. */
-    if (cli_get_previews(cli, ids, count, cli_timeout_ms(cli), &reply) == MUSTER_ETOOBIG)
-        count = FEW_JOBS;
+    if (cli_get_previews(cli, ids, count, cli_timeout_ms(cli), &reply)) {
+        muster_reply_destroy(&reply);
+        return count; /* the order will report the error */
+    }
     struct field_list jobs = field_list_of(reply);
     struct slice job;
     uint64_t bytes = 0;

@@ -210,8 +210,7 @@ MUSTER_API int muster_job_set_args(muster_job_t *job, const void *args, size_t a
 MUSTER_API int muster_job_set_callbacks(muster_job_t *job, muster_ack_fn *on_ack,
                                         muster_end_fn *on_end, void *user);
 /* Like muster_submit(). Options that contradict each other are MUSTER_EINVAL, which
- * muster_job_submit_wait() explains. If the broker is too old for groups and unique jobs, the
- * acknowledgement has MUSTER_EUNKNOWN_TYPE. Ordered jobs are stored in the order of the calls. */
+ * muster_job_submit_wait() explains. Ordered jobs are stored in the order of the calls. */
 MUSTER_API int muster_job_submit(muster_client_t *client, const muster_job_t *job,
                                  bool nonblocking);
 /* Like muster_submit_wait(). */
@@ -302,7 +301,7 @@ enum muster_parked_action {
     MUSTER_PARKED_RETRY = 1,
     MUSTER_PARKED_DELETE = 2,
     /* All failed jobs: parked ones are retried, and those waiting for their next attempt start it
-     * now and keep their failures. Older brokers return MUSTER_EUNKNOWN_TYPE. */
+     * now and keep their failures. */
     MUSTER_PARKED_RUN_NOW = 3,
     /* The same, but start over: their checkpoints, steps and signals are deleted. Steps that run
      * again have the same keys. */
@@ -310,16 +309,15 @@ enum muster_parked_action {
     /* Like MUSTER_PARKED_RETRY, but start over. */
     MUSTER_PARKED_RETRY_FROM_START = 5,
     /* Jobs that wait for a time become due now; limits, groups and batches still apply. Not for
-     * muster_parked_all(). Older brokers return MUSTER_EUNKNOWN_TYPE. */
+     * muster_parked_all(). */
     MUSTER_PARKED_RUN_DELAYED = 6,
-    /* Like MUSTER_PARKED_FROM_START and MUSTER_PARKED_RETRY_FROM_START, but steps get new keys.
-     * Older brokers return MUSTER_EUNKNOWN_TYPE. */
+    /* Like MUSTER_PARKED_FROM_START and MUSTER_PARKED_RETRY_FROM_START, but steps get new keys. */
     MUSTER_PARKED_NEW_KEYS = 7,
     MUSTER_PARKED_RETRY_NEW_KEYS = 8
 };
 
 /* Retries or deletes parked jobs. Replies like muster_get(), but each job also has `changed`:
- * whether this call changed it. (Older brokers do not report that.) */
+ * whether this call changed it. */
 MUSTER_API int muster_parked(muster_client_t *client, enum muster_parked_action action,
                              const uint64_t *ids, size_t count, uint64_t timeout_ms,
                              muster_reply_t **ret_reply);
@@ -336,8 +334,7 @@ MUSTER_API int muster_parked_all(muster_client_t *client, enum muster_parked_act
  *
  * MUSTER_ENOTFOUND, MUSTER_EGONE: there is no such job. MUSTER_ESTATE: it has ended.
  * MUSTER_ETOOLATE: the wait has timed out. MUSTER_ECONFLICT: the step has another value, or is not
- * one that waits. MUSTER_ETOOBIG: the value or the job's steps are too large. Older brokers return
- * MUSTER_EUNKNOWN_TYPE. */
+ * one that waits. MUSTER_ETOOBIG: the value or the job's steps are too large. */
 MUSTER_API int muster_signal(muster_client_t *client, uint64_t id, const char *name,
                              const void *value, size_t value_bytes, uint64_t timeout_ms,
                              muster_reply_t **ret_reply);
@@ -367,8 +364,6 @@ MUSTER_API int muster_backup(muster_client_t *client, const char *directory, uin
 
 /* ---- limits and groups ---- */
 
-/* Brokers that are too old for these calls return MUSTER_EUNKNOWN_TYPE. */
-
 /* Whose limit it is, and its settings as on the command line. A setting that is NULL stays as it
  * is, and "none" removes it. */
 struct muster_limit {
@@ -387,7 +382,7 @@ struct muster_limit {
 MUSTER_API int muster_limit_set(muster_client_t *client, const struct muster_limit *limit,
                                 uint64_t timeout_ms, muster_reply_t **ret_reply);
 /* The same for the number of waiting jobs at which a queue refuses new ones with
- * MUSTER_EQUEUE_FULL: "100000", or "none". Older brokers return MUSTER_EUNKNOWN_TYPE. */
+ * MUSTER_EQUEUE_FULL: "100000", or "none". */
 MUSTER_API int muster_limit_set_max_waiting(muster_client_t *client, const char *queue,
                                             const char *max_waiting, uint64_t timeout_ms,
                                             muster_reply_t **ret_reply);

@@ -130,8 +130,7 @@ MUSTER_API const char *muster_run_schedule(const muster_run_t *run, size_t *ret_
 MUSTER_API uint64_t muster_run_nominal_time_ms(const muster_run_t *run);
 /* Failures so far + 1. */
 MUSTER_API uint32_t muster_run_attempt(const muster_run_t *run);
-/* The attempt whose failure is the job's last, unless a checkpoint grants more; 0: the broker is
- * too old to say. */
+/* The attempt whose failure is the job's last, unless a checkpoint grants more. */
 MUSTER_API uint32_t muster_run_max_attempts(const muster_run_t *run);
 /* The time limit for one attempt. */
 MUSTER_API uint64_t muster_run_timeout_ms(const muster_run_t *run);

@@ -209,16 +209,6 @@ static void write_millis(struct page *p, const struct metric *m, const struct gr
     write_divided_sum(p, m, g, 1000);
 }
 
-/* Writes the age of the oldest job that waits only for a worker. An older broker does not report
- * that; it has no limits either, so its oldest ready job serves, unless the queue is paused. */
-static void write_waiting(struct page *p, const struct metric *m, const struct group *g)
-{
-    double age;
-    struct slice queue = g->list->map;
-    if (number_at(queue, m->where, &age) || number_at(queue, "oldest_ready_s", &age))
-        put_sample_line(p, m, g, field_bool(queue, "paused", false) ? 0 : age);
-}
-
 static void write_build_info(struct page *p, const struct metric *m, const struct group *g)
 {
     struct slice version = field_text(g->list->map, "version");
@@ -228,10 +218,8 @@ static void write_build_info(struct page *p, const struct metric *m, const struc
     begin_sample_line(p, m, "", g);
     put_string(p->out, ",");
     put_label(p->out, "version", version);
-    if (commit.len) { /* brokers before 0.2.0 report none */
-        put_string(p->out, ",");
-        put_label(p->out, "commit", commit);
-    }
+    put_string(p->out, ",");
+    put_label(p->out, "commit", commit);
     end_line_with_value(p, 1);
 }
 

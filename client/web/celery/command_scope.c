@@ -21,7 +21,7 @@ bool command_scope_is_command(struct slice job)
     return fnmatch(COMMAND_KINDS, kind, 0) == 0;
 }
 
-/* ---- replies that need no label, since older workers write none ---- */
+/* ---- replies that describe no queue, whatever their label says ---- */
 
 static bool is_reply_to_ping_or_revoke(struct slice reply)
 {

@@ -15,7 +15,7 @@ void answer_problem_with_status(struct request *r, unsigned status, const char *
 /* The HTTP status of an error. */
 unsigned problem_status(int error);
 /* Like err_text(), but with clearer texts for HTTP clients where needed, as when this server is
- * stopping or the broker is too old. */
+ * stopping. */
 const char *problem_text(int error);
 
 #endif

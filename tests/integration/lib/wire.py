@@ -13,6 +13,8 @@ import zmq
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 VERSION = 1
+BROKER_LEVEL = int(re.search(r"BROKER_LEVEL +(\d+)", (SOURCE / "proto/wire/msg.h").read_text())[1])
+BROKER_CAPABILITIES = 2 ** BROKER_LEVEL - 1
 ROLE_WORKER, ROLE_CLIENT = 1, 2
 COMPLETED, FAILED, PARKED, DISCARDED, SNOOZED, RELEASED, CANCELLED, TIMEOUT = range(8)
 ALPHABET = "0123456789abcdefghjkmnpqrstvwxyz"

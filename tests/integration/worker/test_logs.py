@@ -266,12 +266,12 @@ class Others(Logs):
 class Asked(Logs):
     settings = {"lease": "60s"}  # The raw worker sends no heartbeats.
 
-    def test_an_older_worker(self):
+    def test_a_worker_without_live_logs(self):
         worker = self.cluster.raw_worker(credit=1)
         job = self.submit("work")
         worker.jobs(1)
         answer = self.muster("logs", job, status=5)
-        self.assertIn("the job's worker is too old to show the log of a running job",
+        self.assertIn("the job's worker cannot show the log of a running job",
                       answer.err)
 
     def test_questions_to_workers(self):

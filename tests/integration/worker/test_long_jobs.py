@@ -119,15 +119,14 @@ class OlderWorker(Case):
     settings = {"lease": "1m"}  # The raw workers here send no heartbeats.
 
     def test_people_are_told(self):
-        """An older worker runs jobs without the stall limit that it does not know, and the job
-        shows that."""
+        """A worker need not enforce the stall limit, and the job then shows that."""
         for capabilities, unwatched in ((0, "stall"), (2, None)):
             kind = f"k{capabilities}"
             worker = self.cluster.raw_worker(credit=1, kinds=(kind,), capabilities=capabilities)
             job = self.submit(kind, "--stall=5m")
             self.assertEqual(worker.expect("JOBS").stalls_ms, [300_000])
             self.assertEqual(self.show(job)["unwatched"], unwatched)
-            said = "the worker is too old to enforce the stall option"
+            said = "the worker does not enforce the stall option"
             self.assertEqual(said in self.muster("show", job).out, bool(unwatched))
 
 

@@ -62,8 +62,7 @@ struct job_lane {
 
 struct job {
     uint64_t id;
-    uint32_t run, attempt, run_timeout_ms;
-    uint32_t max_attempts;       /* 0: an older broker has not said */
+    uint32_t run, attempt, max_attempts, run_timeout_ms;
     uint32_t stall_ms;           /* longest time without a sign of life; 0: no limit */
     bool interrupted;            /* its process ended when it last ran, on any worker */
     uint8_t fate;                /* enum job_fate; only for the I/O thread */

@@ -285,6 +285,7 @@ static struct job_bundle *bundle_of_one(bool all)
                          .queues = {.items = &queue, .count = 1},
                          .kinds = {.items = &kind, .count = 1},
                          .attempts = slice_of(attempts, 4),
+                         .max_attempts = slice_of(attempts, 4),
                          .run_timeouts_ms = slice_of(timeouts, 4),
                          .arg_lengths = slice_of(lengths, 4),
                          .args = slice_str("\x81\xa1k\xa3two")};
@@ -315,12 +316,13 @@ static void a_job_is_one_line(void **state)
     assert_true(slice_is(buf_slice(&out),
                          "{\"id\":\"0000000000k80\",\"kind\":\"email.send\",\"queue\":\"mail:eu\","
                          "\"attempt\":3,\"token\":\"0000000000k80.2\",\"run_timeout_ms\":5000,"
-                         "\"args\":{\"k\":\"two\"},\"reports\":1}\n"));
+                         "\"args\":{\"k\":\"two\"},\"max_attempts\":3,\"reports\":1}\n"));
     buf_reset(&out);
     run->args = SLICE_EMPTY;
     run->meta = slice_str("trace \"1\"\n");
     assert_int_equal(serve_line_job(run_of(run), &out), 0);
-    assert_true(ends_with(&out, "\"args\":null,\"meta\":\"trace \\\"1\\\"\\n\",\"reports\":1}\n"));
+    assert_true(ends_with(&out, "\"args\":null,\"max_attempts\":3,"
+                                "\"meta\":\"trace \\\"1\\\"\\n\",\"reports\":1}\n"));
     buf_reset(&out);
     run->meta = slice_of("\xff\x01", 2);
     assert_int_equal(serve_line_job(run_of(run), &out), 0);
@@ -344,7 +346,7 @@ static void what_few_jobs_have_is_told(void **state)
     run_enter(run);
     assert_int_equal(muster_run_nominal_time_ms(run_of(run)), 1700000000000);
     assert_int_equal(serve_line_job(run_of(run), &out), 0);
-    assert_true(ends_with(&out, "\"args\":{\"k\":\"two\"},\"schedule\":\"daily/eu\","
+    assert_true(ends_with(&out, "\"max_attempts\":3,\"schedule\":\"daily/eu\","
                                 "\"nominal_time\":\"2023-11-14T22:13:20Z\","
                                 "\"traceparent\":\"" TRACEPARENT "\",\"reports\":1}\n"));
     buf_reset(&out);

@@ -81,29 +81,6 @@ static void test_names_are_escaped(void **state)
         "muster_jobs{broker=\"ipc://\\\"x\\\"\",queue=\"a\\\"b\\\\c\\nd\",state=\"ready\"} 3");
 }
 
-/* Released brokers send only `oldest_ready_s`. */
-static void test_oldest_waiting_falls_back_to_oldest_ready(void **state)
-{
-    static const char *const names[] = {"old", "paused", "limited"};
-    struct fixture *f = *state;
-    struct buf *queues = &f->bodies[METRICS_QUEUES];
-    wire_array(queues, 3);
-    for (size_t i = 0; i < 3; i++) {
-        wire_map(queues, 4);
-        wire_cstr(queues, "queue");
-        wire_cstr(queues, names[i]);
-        wire_cstr(queues, "paused");
-        wire_bool(queues, i == 1);
-        put_uint_field(queues, "oldest_ready_s", 600);
-        put_uint_field(queues, i == 2 ? "oldest_waiting_s" : "ready", 2);
-    }
-    struct metrics_broker b = make_metrics_broker(f, "b");
-    const char *page = render_metrics(f, &b, 1);
-    assert_line(page, "muster_queue_oldest_waiting_seconds{broker=\"b\",queue=\"old\"} 600");
-    assert_line(page, "muster_queue_oldest_waiting_seconds{broker=\"b\",queue=\"paused\"} 0");
-    assert_line(page, "muster_queue_oldest_waiting_seconds{broker=\"b\",queue=\"limited\"} 2");
-}
-
 static void put_histogram(struct buf *out, const char *key, uint64_t count)
 {
     wire_cstr(out, key);
@@ -212,7 +189,6 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(names_are_escaped),
-        TEST(oldest_waiting_falls_back_to_oldest_ready),
         TEST(only_histograms_with_measurements_are_rendered),
         TEST(workers_with_the_same_name_are_summed),
         TEST(unknown_values_have_no_line),
