@@ -91,7 +91,7 @@ class FirstJob(unittest.TestCase):
             project.mkdir(parents=True)
             project.chmod(0o755)
             self.start_container(project)
-            tokens.add(self.cluster.environment["MUSTER_TOKEN"])
+            tokens.add(self.cluster.environment["MUSTER_API_TOKEN"])
         self.assertEqual(len(tokens), 2)
 
     def test_typescript(self) -> None:

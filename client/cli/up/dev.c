@@ -38,13 +38,13 @@ void dev_print_env_variables(const struct up *up)
         return;
     printf("Set these variables for your application and its handlers:\n");
     if (up->own_tokens)
-        printf("  MUSTER_TOKEN=%s\n", up->token);
+        printf("  MUSTER_API_TOKEN=%s\n", up->token);
     if (port)
         printf("  MUSTER_CHANNEL=tcp://127.0.0.1%s\n", port);
     if (port && !getenv("MUSTER_CHANNEL_TOKEN"))
         printf("  MUSTER_CHANNEL_TOKEN=%s\n", up->token);
     if (up->own_tokens)
-        printf("The web page asks for MUSTER_TOKEN once.\n");
+        printf("The web page asks for MUSTER_API_TOKEN once.\n");
     (void)fflush(stdout);
 }
 

@@ -98,8 +98,8 @@ static void print_error(const json_t *event, const json_t *error)
     print_truncated_reason(*message ? message : json_text(event, "code"));
 }
 
-/* A snooze has no message. But if the application retries by snoozing, as older gems do, the
- * log ends with the error: either in a library's summary, or in the last line. */
+/* A snooze has no message, but its log often ends with the reason: either in a library's summary,
+ * or in the last line. */
 static void print_snooze_reason(const json_t *attempt)
 {
     static const char summary[] = "\nfailed with ";

@@ -219,7 +219,7 @@ class Dev(UpCase):
         with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
             self.post_job()
         job = self.call_api("jobs", {"kind": "work"},
-                            Authorization=f"Bearer {told['MUSTER_TOKEN']}")
+                            Authorization=f"Bearer {told['MUSTER_API_TOKEN']}")
         host, port = told["MUSTER_CHANNEL"].removeprefix("tcp://").split(":")
         with socket.create_connection((host, int(port)), 30) as channel:
             hello = {"hello": 1, "slots": 1, "kinds": ["work"], "queues": ["default"],
@@ -228,7 +228,7 @@ class Dev(UpCase):
             with channel.makefile() as lines:
                 self.assertEqual(json.loads(lines.readline())["id"], job["id"])
         self.assertEqual(dev.stop(), 0)
-        self.wait_printed(self.start(*words), f"MUSTER_TOKEN={told['MUSTER_TOKEN']}")
+        self.wait_printed(self.start(*words), f"MUSTER_API_TOKEN={told['MUSTER_API_TOKEN']}")
 
 
 if __name__ == "__main__":
