@@ -20,7 +20,7 @@ class OldBroker(Case):
 
     def test_commands(self):
         for words in ["submit", "work"], ["list"], ["pause", "default"]:
-            self.muster_soon(ADVICE, *words, status=3)
+            self.muster_soon(ADVICE, *words, status=4)
 
     def assert_waits_for_upgrade(self, program, ready):
         wait_for(lambda: ADVICE in program.log() and len(self.broker.hellos) >= 3, program.log)
@@ -28,7 +28,7 @@ class OldBroker(Case):
         program.wait_ready(ready)
         self.assertEqual(program.log().count(ADVICE), 1)
         version = self.muster("--version").out.split()[1]
-        self.assertEqual({hello.version for hello in self.broker.hellos}, {version})
+        self.assertEqual({hello.fields["version"] for hello in self.broker.hellos}, {version})
 
     def test_scheduler(self):
         scheduler = self.cluster.start_muster("scheduler", "scheduler")
