@@ -35,19 +35,19 @@ summarize() {
 
 # ---- without sanitizers and servers ----
 
-# build_quick: unoptimized, which compiles in a fraction of the time
-build_quick() {
-    plain=build/quick
-    configure build/quick -DCMAKE_BUILD_TYPE=None -DMUSTER_TESTS=ON -DMUSTER_STORE_PG=OFF
+# build_with_tests: adds the tests to the build of ./run demo
+build_with_tests() {
+    configure_plain ON
     # Everything: the tests need nearly all of it, and a list of targets would miss new ones.
-    ninja -C build/quick
+    ninja -C build
+    export MUSTER_SKIP='*postgresql)' # the store's tests that need a server
 }
 
 # run_quick_suite [CTEST-OPTION...]
 run_quick_suite() {
     need $BUILD_PACKAGES $UNIT_PACKAGES
-    build_quick
-    run_ctest build/quick -L '^(unit|core)$' -LE slow "$@"
+    build_with_tests
+    run_ctest build -L '^(unit|core)$' -LE slow "$@"
     summarize
 }
 
@@ -55,9 +55,9 @@ run_quick_suite() {
 run_short_suite() {
     need $BUILD_PACKAGES $UNIT_PACKAGES $PROCESS_PACKAGES
     need_npm $SDK timeout --foreground --kill-after=2 60 & # only one test needs these tools
-    build_quick
+    build_with_tests
     wait
-    run_ctest build/quick -L '^(unit|core|short)$' "$@"
+    run_ctest build -L '^(unit|core|short)$' -LE long "$@"
     cat <<'END'
 
 Not run: sanitizers, lint, PostgreSQL, the web page in a browser, alerts, Rails,

@@ -119,7 +119,7 @@ class Ci(Scripts):
 
     def test_a_failure_of_the_short_suite_is_repeated_at_the_end(self):
         self.fake(FRAMEWORKS)
-        self.write("build/quick/report.xml", '<testsuite><testcase name="a" status="fail">'
+        self.write("build/report.xml", '<testsuite><testcase name="a" status="fail">'
                    "<system-out>the reason</system-out></testcase></testsuite>")
         self.assertNotIn("the reason", self.run_script(".ci/run")[0])
         self.fake("run", 'echo "$*"; [ "$*" != test ]')

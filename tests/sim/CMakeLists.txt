@@ -19,6 +19,7 @@ target_link_options(simulate PRIVATE ${replaced})
 
 add_test(NAME core.simulate COMMAND simulate --seeds 150 --thorough)
 set_tests_properties(core.simulate PROPERTIES LABELS "core;slow" COST 30)
+muster_brief(core.simulate simulate --seeds 40)
 add_test(NAME core.usage COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/usage.sh $<TARGET_FILE:simulate>
                                  $<TARGET_FILE:core_trace>)
 set_tests_properties(core.usage PROPERTIES LABELS core)

@@ -24,8 +24,9 @@
  * AND_PG and NEEDS_PG are also left out by name, since cmocka 1 cannot skip from a setup. */
 __attribute__((constructor)) static void skip_tests(void)
 {
-    cmocka_set_skip_filter(getenv("MUSTER_SKIP"));
-    if (MUSTER_STORE_PG && !pg_server_is_installed()) {
+    const char *pattern = getenv("MUSTER_SKIP");
+    cmocka_set_skip_filter(pattern);
+    if (!pattern && MUSTER_STORE_PG && !pg_server_is_installed()) {
         fputs("skipped: PostgreSQL is not installed\n", stderr);
         cmocka_set_skip_filter("*postgresql)");
     }

@@ -4,15 +4,17 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "tests/unit/broker/core/fleet.h"
 
-#define SEEDS        20
-#define RANDOM_SEEDS 500
-#define MINUTE_MS    60000u
-#define HOUR_MS      3600000u
+#define MINUTE_MS   60000u
+#define HOUR_MS     3600000u
+#define BRIEF_SHARE 5 /* --brief tries one seed in so many */
+
+static uint64_t usual_seeds = 20, random_seeds = 500;
 
 static struct fleet_plan plan_with_one_broken(void)
 {
@@ -23,7 +25,7 @@ static struct fleet_plan plan_with_one_broken(void)
 
 static void assert_broken_set_aside(const struct fleet_plan *plan, uint32_t least_completed)
 {
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+    for (uint64_t seed = 1; seed <= usual_seeds; seed++) {
         struct fleet_outcome outcome = fleet_run(plan, seed);
         assert_in_range(outcome.completed, least_completed, plan->jobs);
         assert_int_equal(outcome.broken_named, plan->broken);
@@ -217,10 +219,10 @@ static void a_shared_outage_sets_nobody_aside(void **unused)
     (void)unused;
     plan.attempts = 25;
     plan.outage_ms = (struct fleet_span){3000, 13000};
-    assert_rule_is_harmless(&plan, SEEDS);
+    assert_rule_is_harmless(&plan, usual_seeds);
     plan.run_ms = 10 * MINUTE_MS;
     plan.outage_ms = (struct fleet_span){10 * MINUTE_MS, 12 * MINUTE_MS};
-    assert_rule_is_harmless(&plan, SEEDS);
+    assert_rule_is_harmless(&plan, usual_seeds);
 }
 
 static void bad_inputs_in_a_row_set_nobody_aside(void **unused)
@@ -229,7 +231,7 @@ static void bad_inputs_in_a_row_set_nobody_aside(void **unused)
     (void)unused;
     for (uint64_t first = 0; first <= 200; first += 100) {
         plan.bad_inputs = (struct fleet_span){first, first + 200};
-        assert_rule_is_harmless(&plan, SEEDS);
+        assert_rule_is_harmless(&plan, usual_seeds);
     }
 }
 
@@ -238,9 +240,9 @@ static void random_failures_set_nobody_aside(void **unused)
     struct fleet_plan plan = fleet_plan_default();
     (void)unused;
     plan.failure_percent = 30;
-    assert_rule_is_harmless(&plan, RANDOM_SEEDS);
+    assert_rule_is_harmless(&plan, random_seeds);
     plan.failure_percent = 50;
-    assert_rule_is_harmless(&plan, RANDOM_SEEDS);
+    assert_rule_is_harmless(&plan, random_seeds);
 }
 
 /* The rule's price, as the manual states it. Only the others' next jobs can clear the worker. */
@@ -262,8 +264,12 @@ static void bad_inputs_idle_a_worker_until_the_others_finish_their_jobs(void **u
     assert_in_range(fleet_run(&plan, 1).idle_ms, 0, 2000);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+    if (argc > 1 && strcmp(argv[1], "--brief") == 0) {
+        usual_seeds /= BRIEF_SHARE;
+        random_seeds /= BRIEF_SHARE;
+    }
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_broken_worker_parks_few_jobs),
         cmocka_unit_test(with_three_attempts_all_jobs_complete),
