@@ -79,7 +79,7 @@ static void describe(enum json_mistake mistake, struct slice rest, char *why, si
     } else if (utf8_sequence(rest) == 0) {
         (void)snprintf(why, why_size,
                        "byte 0x%02x is not UTF-8; if the text uses a Windows code page, convert it "
-                       "with iconv -f WINDOWS-1252 -t UTF-8",
+                       "with iconv -f CODEPAGE -t UTF-8",
                        *rest.data);
     } else if (*rest.data == '\n') {
         (void)snprintf(why, why_size, "line break in a string; close the string, or write \\n");

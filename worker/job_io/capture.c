@@ -212,7 +212,7 @@ int capture_result(const struct capture *c, size_t max, struct buf *out, char *w
     if (!*why && !cut && clean_text_size(all) != all.len)
         snprintf(why, why_size,
                  "stored as text, with invalid UTF-8 bytes replaced by U+FFFD; to convert text "
-                 "from a Windows code page, use iconv -f WINDOWS-1252 -t UTF-8");
+                 "from a Windows code page, use iconv -f CODEPAGE -t UTF-8");
     /* A value can be too large even though its text fits. That text also gets the truncation note,
      * without which `hide` would take it for an ordinary string. */
     cut = cut || out->len > max;

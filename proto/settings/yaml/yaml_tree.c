@@ -15,7 +15,7 @@
 #define UTF8_BOM    "\xef\xbb\xbf"
 #define NOT_UTF8                                                                                   \
     "invalid UTF-8; save the file as UTF-8, or convert it with a command such as iconv -f "        \
-    "WINDOWS-1252 -t UTF-8"
+    "CODEPAGE -t UTF-8"
 
 /* How much a walk over the tree so far would cover: nodes, and bytes of text, with aliases
  * expanded. */

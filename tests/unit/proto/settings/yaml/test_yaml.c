@@ -157,7 +157,7 @@ static void what_is_wrong_is_told_with_its_place(void **state)
         {BYTES("a: x\0y\n"), "1:5: unexpected NUL byte"},
         {BYTES("a: 1\nb: \xc3\xa9\xff\n"),
          "2:5: invalid UTF-8; save the file as UTF-8, or convert it with a command such as iconv "
-         "-f WINDOWS-1252 -t UTF-8"},
+         "-f CODEPAGE -t UTF-8"},
         {BYTES("\xff\xfe"
                "a\0:\0 \0b\0"),
          " the file is UTF-16; save it as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8"},
