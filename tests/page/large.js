@@ -1,4 +1,4 @@
-// Tests jobs with large values: node large.js URL current|hidden|released IDS_BY_KIND
+// Tests jobs with large values: node large.js URL current|hidden IDS_BY_KIND
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { findAxeViolations, openPage, runInBrowser } from "./browser.js";
@@ -150,11 +150,5 @@ async function hidden(page) {
     assert.deepEqual(await submitCopy(page, "Run rows with these args"), [1]);
 }
 
-async function released(page) {
-    await shows(page, "ann, begin");
-    await checkValues(page);
-    await checkRunAgain(page);
-}
-
-await runInBrowser(`${address}/jobs`, { current, hidden, released }[mode],
+await runInBrowser(`${address}/jobs`, { current, hidden }[mode],
     { permissions: ["clipboard-read", "clipboard-write"], expected: /status of 413/ });

@@ -38,7 +38,7 @@ function inheritedOptions(job) {
   const values = { ...job, meta: metaForCopy(job), traceparent: null };
   /** @type {Record<string, unknown>} */
   const options = { queue: job.queue };
-  for (const [name, source] of Object.entries(job.set_by ?? {})) {
+  for (const [name, source] of Object.entries(job.set_by)) {
     const value = values[name] ?? null;
     if (source === "submit" && value !== null) options[name] = value;
   }

@@ -5,7 +5,7 @@ import { countQueued, drainForecast, growthPerSecond, isGrowing } from "./foreca
 import { LOOKED, getCachedErrors } from "./groups.js";
 import { waitingKindsOf } from "./kinds.js";
 import { viewUrl } from "./router.js";
-import { describeMissingShards, oldestWaitSeconds } from "./shards.js";
+import { describeMissingShards } from "./shards.js";
 import { hasUnscopedToken, kinds, store, useCachedRead, useStore } from "./store.js";
 import {
   DAY,
@@ -116,7 +116,7 @@ const formatWaitingCount = (ready) => pluralize(ready, "job is waiting", "jobs a
 const sumQueued = (queues) => queues.reduce((all, one) => all + countQueued(one), 0);
 
 /** How long the oldest job has waited. @param {Queue} queue */
-const ageSeconds = (queue) => (queue.paused ? queue.oldest_ready_s : oldestWaitSeconds(queue));
+const ageSeconds = (queue) => (queue.paused ? queue.oldest_ready_s : queue.oldest_waiting_s);
 
 /** @param {Queue} queue */
 const waitingSince = (queue) => brokerNow() - ageSeconds(queue) * 1000;
@@ -223,7 +223,7 @@ function manyUnservedItem(queues) {
  * @param {Queue[]} queues
  * @returns {Item} */
 function manyBackedUpItem(queues) {
-  const oldest = Math.max(...queues.map(oldestWaitSeconds)) * 1000;
+  const oldest = Math.max(...queues.map((queue) => queue.oldest_waiting_s)) * 1000;
   const most = [...queues].sort((a, b) => countQueued(b) - countQueued(a)).map((one) => one.queue);
   return {
     key: "backed up",

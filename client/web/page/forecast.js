@@ -1,27 +1,23 @@
 // Works out whether a queue is growing, and when it will be empty.
 
-import { oldestWaitSeconds } from "./shards.js";
 import { formatDuration, formatRate } from "./text.js";
 
 const GROWS_READY = 100; // fewer ready jobs do not count as growth
 
 /** Counts the jobs that are due and have not started. @param {Queue | Kind} queue */
-export const countQueued = (queue) => queue.ready + (queue.blocked ?? 0);
+export const countQueued = (queue) => queue.ready + queue.blocked;
 
 /** Whether jobs wait only because of limits or their order. @param {Queue} queue */
 export function isHeldByLimits(queue) {
   const hasWaitingJobs = Boolean(queue.blocked) || queue.oldest_ready_s >= 1;
-  return hasWaitingJobs && !queue.paused && oldestWaitSeconds(queue) < 1;
+  return hasWaitingJobs && !queue.paused && queue.oldest_waiting_s < 1;
 }
 
 /** How fast a queue grows, in jobs a second: the last minute's rate or the current one, whichever
  * is smaller, or the current one if their signs differ. @param {Queue} queue */
 export function growthPerSecond(queue) {
-  const present = queue.submitted_per_s - queue.completed_per_s - (queue.parked_per_s ?? 0);
-  const minute =
-    (queue.submitted_per_s_1m ?? queue.submitted_per_s) -
-    (queue.completed_per_s_1m ?? queue.completed_per_s) -
-    (queue.parked_per_s_1m ?? 0);
+  const present = queue.submitted_per_s - queue.completed_per_s - queue.parked_per_s;
+  const minute = queue.submitted_per_s_1m - queue.completed_per_s_1m - queue.parked_per_s_1m;
   if (Math.sign(minute) !== Math.sign(present)) return present;
   return Math.abs(minute) < Math.abs(present) ? minute : present;
 }

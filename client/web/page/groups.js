@@ -56,8 +56,7 @@ function toErrorGroup(group, all, failing) {
   };
 }
 
-/** Parked jobs come first. Failing ones are asked for only if a queue has some: older brokers
- * neither count nor list them.
+/** Parked jobs come first. Failing ones are asked for only if a queue has some.
  * @param {Record<string, any>} filter @returns {Promise<Errors>} */
 async function fetchErrors(filter) {
   const queues = /** @type {Queue[]} */ (await get("queues"));

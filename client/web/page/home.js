@@ -169,7 +169,7 @@ function QueueRow({ queue, line, time, items, blocked }) {
     <tr>
       <th scope="row"><a href=${viewUrl("queue", { name: queue.queue })}>${queue.queue}</a></th>
       <${NumberCell} of=${queue.ready} />
-      ${blocked && html`<${NumberCell} class="mid" of=${queue.blocked ?? 0} />`}
+      ${blocked && html`<${NumberCell} class="mid" of=${queue.blocked} />`}
       <td class="time"><${Sparkline} line=${line} time=${time} state=${state} /></td>
       <td data-state=${state}>${dim ? html`<small>${text}</small>` : text}</td>
       <${DurationCell} class="mid" ms=${queue.ready ? queue.oldest_ready_s * 1000 : null} />
@@ -180,7 +180,7 @@ function QueueRow({ queue, line, time, items, blocked }) {
       <${DurationCell} class="wide" ms=${queue.wait_ms?.p50} />
       <${DurationCell} class="wide" ms=${queue.run_ms?.p50} />
       <${NumberCell} class="mid" of=${queue.scheduled} />
-      <${NumberCell} class="mid" of=${queue.failing ?? 0} />
+      <${NumberCell} class="mid" of=${queue.failing} />
       <${NumberCell} class="mid" of=${queue.parked} />
       <td class="acts mid">
         <${ActionButton} class="quiet" key=${action} label=${label}
@@ -246,7 +246,7 @@ function QueuesFooter({ queues, line, time, events, blocked }) {
       <tr>
         <th scope="row">all ${formatCount(queues.length)}</th>
         <${NumberCell} of=${sum((one) => one.ready)} />
-        ${blocked && html`<${NumberCell} class="mid" of=${sum((one) => one.blocked ?? 0)} />`}
+        ${blocked && html`<${NumberCell} class="mid" of=${sum((one) => one.blocked)} />`}
         <td class="time">${line && html`<${Sparkline} line=${line} time=${time} />`}</td>
         <td></td>
         <td class="mid"></td>
@@ -257,7 +257,7 @@ function QueuesFooter({ queues, line, time, events, blocked }) {
         <td class="wide"></td>
         <td class="wide"></td>
         <${NumberCell} class="mid" of=${sum((one) => one.scheduled)} />
-        <${NumberCell} class="mid" of=${sum((one) => one.failing ?? 0)} />
+        <${NumberCell} class="mid" of=${sum((one) => one.failing)} />
         <${NumberCell} class="mid" of=${sum((one) => one.parked)} />
         <td class="mid"></td>
       </tr>

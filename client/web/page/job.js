@@ -55,8 +55,7 @@ const SOON_MS = 300000; // a time this near is shown with seconds
 const PAST = 50; // completed jobs read for the usual duration
 const NAME_BYTES = 256; // the start of the args that names a mail
 const REFRESH_MS = 1000;
-const SLOW_REFRESH_MS = 30000; // for a job that has ended, or is expensive to read
-const POLL_BYTES = 1 << 20; // of values; an older broker ignores `preview` and sends them all
+const SLOW_REFRESH_MS = 30000; // for a job that has ended
 
 /** @typedef {[string, any][]} Facts */
 /** @typedef {{median: number, longest: number, count: number}} UsualDuration */
@@ -67,12 +66,11 @@ const isEndedOrParked = (job) => hasEnded(job) || job.state === "parked";
 /** @param {Job} job */
 const isWaiting = (job) => !isEndedOrParked(job) && job.state !== "running";
 
-/** Whether the reader probably wants to know why the last attempt did not complete. That includes
- * a snooze, which is how older gems report Rails' retry_on. @param {Job} job */
+/** Whether the reader probably wants to know why the last attempt did not complete.
+ * @param {Job} job */
 function beginsWithLog(job) {
   if (job.state === "completed" || stepWaitState(job)) return false;
-  if (job.state === "parked" || job.failures > 0) return true;
-  return job.state === "scheduled" && job.attempts.at(-1)?.outcome === "snoozed";
+  return job.state === "parked" || job.failures > 0;
 }
 
 /** Returns when the job first started. For a job with steps that is its first attempt, while
@@ -469,13 +467,12 @@ function JobView({ id }) {
   const [open, setOpen] = useState("");
   const [every, setEvery] = useState(REFRESH_MS);
   const { data, error } = useGet(apiPath("jobs", id), { preview: FOLD_BYTES }, every);
-  const bytes = useMemo(() => jsonBytes([data?.args, data?.checkpoint]), [data]);
   const { job, lines } = useLiveJob(data);
   if (error?.isGone || error?.status === 400) return html`<${JobNotFound} id=${id} />`;
   if (!job) return html`<${LoadingOrError} title="Job ${id}" error=${error} />`;
 
   const isSettled = hasEnded(job) && !job.stopping;
-  const refreshMs = isSettled || bytes > POLL_BYTES ? SLOW_REFRESH_MS : REFRESH_MS;
+  const refreshMs = isSettled ? SLOW_REFRESH_MS : REFRESH_MS;
   if (every !== refreshMs) setEvery(refreshMs);
 
   const close = () => setOpen("");

@@ -197,13 +197,8 @@ function JobTable({ jobs, words, selected, setSelected }) {
     </table>`;
 }
 
-/** Whether a state is worth a tab. Older brokers do not count failing jobs.
- * @param {string} state @param {Queue[] | null} queues */
-function hasTab(state, queues) {
-  if (state === "blocked") return queues?.some((one) => one.blocked);
-  if (state === "failing") return !queues?.some((one) => one.failing === undefined);
-  return true;
-}
+/** Whether a state is worth a tab. @param {string} state @param {Queue[] | null} queues */
+const hasTab = (state, queues) => state !== "blocked" || queues?.some((one) => one.blocked);
 
 /** Links that filter by state, each with its number of jobs if that is known.
  * @param {{filter: Filter, queues: Queue[] | null}} $ */

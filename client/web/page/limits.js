@@ -172,7 +172,7 @@ function LimitsTable({ limits }) {
  * in this queue are shown, and the others on request.
  * @param {{queue: string, kinds: string[]}} $ */
 export function QueueLimits({ queue, kinds }) {
-  const { data } = useGet("limits"); // null: the broker is too old to have any
+  const { data } = useGet("limits");
   const [open, setOpen] = useState(false);
   const all = /** @type {Limit[]} */ (data ?? []);
   const [others, setOthers] = useState(false);

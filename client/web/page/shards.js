@@ -1,9 +1,5 @@
 // Merges the rows that /v1 has for each broker's part of a queue, worker or limit.
 
-/** For how many seconds a queue's oldest job has been waiting only for a worker.
- * @param {Queue} queue */
-export const oldestWaitSeconds = (queue) => queue.oldest_waiting_s ?? queue.oldest_ready_s;
-
 /** Makes a function that merges the rows with the same key.
  * @template T @param {(row: T) => string} keyOf @param {(a: T, b: T) => T} merge */
 export const makeRowMerger = (keyOf, merge) => (/** @type {T[]} */ rows) => {
@@ -44,7 +40,7 @@ function mergeQueues(a, b) {
     paused: a.paused && b.paused,
     partly_paused: a.partly_paused || a.paused !== b.paused,
     oldest_ready_s: Math.max(a.oldest_ready_s, b.oldest_ready_s),
-    oldest_waiting_s: Math.max(oldestWaitSeconds(a), oldestWaitSeconds(b)),
+    oldest_waiting_s: Math.max(a.oldest_waiting_s, b.oldest_waiting_s),
   };
 }
 

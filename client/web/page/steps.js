@@ -124,8 +124,7 @@ function OmittedResult({ job, step: { name, origin, result_bytes: bytes } }) {
   );
   if (!data) return error?.message ?? "Loading…";
   const value = data.steps?.find((one) => one.name === name)?.result ?? null;
-  if (value === null)
-    return "It was not kept after the job finished (retain-args), or the broker needs an upgrade.";
+  if (value === null) return "It was not kept after the job finished (retain-args).";
   if (bytes <= FOLD_BYTES) return html`<${StepResult} value=${value} />`;
   return html`
     <${FoldedValue} label="Result of ${name}" start=${value} bytes=${bytes}

@@ -187,7 +187,7 @@ export function makeTimeAxis(ms, last = brokerNow(), least = MINUTE) {
   };
 }
 
-/** "0.2.0 (abc1234)", or as much of it as a broker or worker reports. @param {Stats | Worker} of */
+/** "0.6.0 (abc1234)", or as much of it as a broker or worker reports. @param {Stats | Worker} of */
 export const describeVersion = ({ version, commit }) =>
   commit ? `${version} (${commit})` : (version ?? "");
 

@@ -69,27 +69,27 @@ interface Job {
   on_failure: string | null;
   discard_failed: boolean;
   handle_cancelled: boolean;
-  retain_for?: string | null;
+  retain_for: string | null;
   expires_at: string | null;
   failures: number;
   failures_uncounted?: true;
   losses: number;
   result: unknown;
   error: { code: string; message: string | null } | null;
-  group_key?: string | null;
-  ordered?: boolean;
-  skip_parked?: boolean;
-  unique_key?: string | null;
-  unique_until?: "started" | "ended" | null;
-  debounce?: string | null;
-  debounce_max?: string | null;
-  batch?: string | null;
-  after?: string[] | null;
-  run_if?: "completed" | "ended" | "failed" | null;
-  blocked?: boolean;
+  group_key: string | null;
+  ordered: boolean;
+  skip_parked: boolean;
+  unique_key: string | null;
+  unique_until: "started" | "ended" | null;
+  debounce: string | null;
+  debounce_max: string | null;
+  batch: string | null;
+  after: string[] | null;
+  run_if: "completed" | "ended" | "failed" | null;
+  blocked: boolean;
   waits: { reason: string; text: string; job?: string | null } | null;
   stopping: boolean;
-  set_by?: Record<string, string>;
+  set_by: Record<string, string>;
   worker: string | null;
   attempts: Attempt[];
   /** Present only if the job has steps, and never in lists. */
@@ -148,17 +148,18 @@ interface Queue {
   running: number;
   scheduled: number;
   parked: number;
-  blocked?: number;
-  failing?: number;
+  blocked: number;
+  failing: number;
   oldest_ready_s: number;
-  oldest_waiting_s?: number;
+  /** For how long the oldest job has been waiting only for a worker. */
+  oldest_waiting_s: number;
   submitted_per_s: number;
   completed_per_s: number;
   failed_per_s: number;
-  parked_per_s?: number;
-  parked_per_s_1m?: number;
-  submitted_per_s_1m?: number;
-  completed_per_s_1m?: number;
+  parked_per_s: number;
+  parked_per_s_1m: number;
+  submitted_per_s_1m: number;
+  completed_per_s_1m: number;
   wait_ms: Times | null;
   run_ms: Times | null;
 }
@@ -200,7 +201,7 @@ interface Limit extends LimitSettings {
   kind: string | null;
   group_key: string | null;
   each_group: boolean;
-  max_waiting?: number | null;
+  max_waiting: number | null;
   used: number | null;
   /** Set by the page: how many brokers have it, if several do. */
   shards?: number;
@@ -221,7 +222,7 @@ interface Failing {
   message: string | null;
   since: string;
   retry_at: string | null;
-  status?: "cannot_start" | "on_trial" | "set_aside"; // an older broker knows only the first
+  status: "cannot_start" | "on_trial" | "set_aside";
 }
 
 interface Worker {
@@ -230,12 +231,12 @@ interface Worker {
   state: "alive" | "suspect" | "draining";
   host: string;
   pid: number;
-  version?: string | null;
-  commit?: string | null;
+  version: string | null;
+  commit: string | null;
   queues: string[];
   kinds: string[];
   slots: number;
-  queue_slots?: Record<string, number>;
+  queue_slots: Record<string, number>;
   running: number;
   drained: boolean;
   jobs: string[];
@@ -256,10 +257,10 @@ interface Stats {
   running: number;
   scheduled: number | null;
   parked: number | null;
-  failed?: number;
-  failing?: number | null;
+  failed: number;
+  failing: number | null;
   workers: number;
-  commits?: number;
+  commits: number;
 }
 
 interface Run {

@@ -153,7 +153,7 @@ function describeWorkers(job, workers) {
 /** @param {Job} job @param {Worker[]} workers */
 function describeBusySlots(job, workers) {
   const capable = capableWorkers(job, workers);
-  const dividedByQueue = capable.some((one) => Object.keys(one.queue_slots ?? {}).length);
+  const dividedByQueue = capable.some((one) => Object.keys(one.queue_slots).length);
   if (dividedByQueue) return job.waits?.text ?? "";
   const running = capable.reduce((sum, one) => sum + one.running, 0);
   const slots = capable.reduce((sum, one) => sum + one.slots, 0);

@@ -147,7 +147,7 @@ const FAILING_WORDS = {
 };
 
 /** @param {Failing} fault */
-const describeFailing = ({ kind, status = "cannot_start" }) => `${FAILING_WORDS[status]} ${kind}`;
+const describeFailing = ({ kind, status }) => `${FAILING_WORDS[status]} ${kind}`;
 
 /** @typedef {{name: string, host: string, state: string, worker: Worker | null, busy: Busy,
  *             marks: Mark[], runs: Piece[]}} Row */
@@ -287,8 +287,7 @@ function RunningKinds({ row: { runs, state, worker } }) {
 /** @param {{worker: Worker, class?: string}} $ */
 function DrainButton({ worker: { session, drained, running, failing }, class: look = "quiet" }) {
   const act = drained ? "resume" : "drain";
-  const canEndTrials =
-    !drained && failing.some(({ status }) => status && status !== "cannot_start");
+  const canEndTrials = !drained && failing.some(({ status }) => status !== "cannot_start");
   const endTrials = () => post(apiPath("workers", session, "resume"));
   const status = running ? `${pluralize(running, "job")} left` : "idle";
   return html`
