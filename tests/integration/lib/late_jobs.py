@@ -17,7 +17,7 @@ MERGING: dict[str, Json] = {
 }
 
 
-def late_jobs(queue: str, tied_keys: bool = True) -> Json:
+def late_jobs(queue: str) -> Json:
     """Returns the options of jobs by their args, whose first word is the state to end in."""
     jobs: Json = {}
     # A job can only start within 1 ms if its commit is small. Ordered jobs split the requests.
@@ -44,7 +44,7 @@ def late_jobs(queue: str, tied_keys: bool = True) -> Json:
         jobs[f"completed {key}"] = unique
         jobs[f"expired behind {key}"] = {**HANDLED, **unique}
     jobs["expired behind debounced"]["debounce"] = "1h"
-    for until in ("ended", "deleted") if tied_keys else ():
+    for until in "ended", "deleted":
         tied = {"idempotency_key": until, "idempotency_until": until}
         jobs[f"expired with a key until {until}"] = {**HANDLED, **tied}
         jobs[f"completed with a key until {until}"] = tied

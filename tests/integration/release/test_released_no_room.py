@@ -6,24 +6,17 @@ from collections.abc import Callable
 from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase
 from lib.main import main
-from lib.released import (FIFTH, copy_library_tests, prepare_subject, repeat_for_later_releases,
-                          skip_unless_selected)
+from lib.released import NEWEST, copy_library_tests, prepare_subject
 
 
-@repeat_for_later_releases("NoRoomFor{}")
 class NoRoom(OutageCase):
-    commit = FIFTH
     settings = {"parked-bytes": 1, "max-payload": "1MiB"}
-
-    def setUp(self) -> None:
-        skip_unless_selected(self.commit)
-        super().setUp()
 
     def check_spools(self, code: str, make_room: Callable[[], object], first: str = "a") -> None:
         apps = [App(self, language) for language in SUBJECTS]
         for app in apps:
             self.assert_problem(self.ask("POST", "/v1/jobs", app.line(first)), 503, code)
-            app.subject = prepare_subject(copy_library_tests(self.commit, False), app.name)
+            app.subject = prepare_subject(copy_library_tests(NEWEST, False), app.name)
             process = app.start()
             for args in first, "b":
                 process.spool(args, group_key="g", ordered=True)

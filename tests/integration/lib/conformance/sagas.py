@@ -103,13 +103,6 @@ RETRY_ONLY = {
         ["charge"], options={"kind": "picky_steps"}),
 }
 
-
-def without_new_options(language: str) -> dict[str, Case]:
-    """Returns the cases whose handlers could have been written for version 0.2.0."""
-    return (VALUES | ATTEMPTS | (GIVING_UP if can_give_up(language) else {})
-            | (RETRY_ONLY if language == "python" else {}))
-
-
 OPTIONS = {
     "to_park parks at once": Case(
         [catch(run("charge", THROW, attempts=1), then=run("undo"), park=True)],
@@ -175,6 +168,13 @@ OPTIONS = {
     "a sleep until a time that has passed": Case(
         [sleep_until("then", 1000), run("ship")], completed(None, "ship"), ["ship"]),
 }
+
+
+def cases_for(language: str) -> dict[str, Case]:
+    """Returns the cases that run both with the real programs and with the library's fake."""
+    return (VALUES | ATTEMPTS | OPTIONS | (GIVING_UP if can_give_up(language) else {})
+            | (RETRY_ONLY if language == "python" else {}))
+
 
 # ---- only with the real programs, since no time passes in a fake ----
 

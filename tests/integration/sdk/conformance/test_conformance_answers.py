@@ -157,12 +157,6 @@ class Answers(OutageCase):
         self.assert_thrown(told[1000], row)
         self.assertEqual(app.stored(), ["plain"])
 
-    @in_each_language
-    def test_a_read_that_the_broker_does_not_know_is_not_retried(self, app: App) -> None:
-        app.gateway.switch(lambda request: request.write_problem(501, "unknown_type"))
-        self.assertFits(app.start(MUSTER_SPOOL="").ask("get", id="0" * 13),
-                        {"thrown": {"code": "unknown_type"}})
-
 
 if __name__ == "__main__":
     main()

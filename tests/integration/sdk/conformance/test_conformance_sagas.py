@@ -118,7 +118,7 @@ class Fake(SagaChecks, FakeCase):
         for language, subject in SUBJECTS.items():
             with self.subTest(language=language):
                 client = peers.Client(self.cluster, [subject, "fake"])
-                self.check_cases(client, sagas.without_new_options(language) | sagas.OPTIONS)
+                self.check_cases(client, sagas.cases_for(language))
                 self.run_checks(client)
                 if language in THREADED:
                     self.check_compensation_waits_for_threads(client)
@@ -135,7 +135,7 @@ class Real(SagaChecks, RealCase):
                 client = self.start_client(subject)
                 if language in THREADED:
                     self.check_compensation_waits_for_threads(client)
-                self.check_cases(client, sagas.without_new_options(language) | sagas.OPTIONS)
+                self.check_cases(client, sagas.cases_for(language))
                 self.run_checks(
                     client, self.check_cancel_is_no_try, self.check_new_keys, self.check_reminder,
                     self.check_sleep_until, self.check_timeout_cancels_children,

@@ -345,8 +345,7 @@ class Refusals(Unchanged):
                   "Sidekiq.configure_server { _1[:fetch_class] = Class }": "fetch_class",
                   "Sidekiq::BasicFetch.prepend(Module.new { def retrieve_work = 1 })": "BasicFetch",
                   'Sidekiq.default_configuration.capsule("two") { _1.queues = %w[a b] }':
-                      "capsule `two`",
-                  'ENV["MUSTER_STOP_TIMEOUT_MS"] = "5000"': "update muster-worker"}
+                      "capsule `two`"}
         for code, words in before.items():
             self.write_file("app.rb", f'{code}\nrequire "muster/sidekiq"')
             self.assertIn(words, self.run_to_end(*SIDEKIQ, "-r", "./app.rb", status=1,

@@ -58,8 +58,6 @@ await import("./later.mjs");
 console.log((await listJobs({ kind: "greet", limit: 2 })).map(({ state }) => state).join());
 await import("./jobs.test.js");
 
-type QueueInfo = import("muster-jobs").QueueInfo;
-export const blockedIsOptional = (row: Omit<QueueInfo, "blocked">): QueueInfo => row;
 export const blockedIsListed = async (): Promise<number[]> =>
   (await (await import("muster-jobs")).listQueues()).map((row) => row.blocked);
 

@@ -58,11 +58,10 @@ class Script
     @run.steps.call_all(action["name"], jobs, **call_options(action)).map { to_value(_1) }
   end
 
-  # Released libraries have no `child`.
   def to_value(outcome)
     return outcome unless outcome.is_a?(Muster::StepError)
 
-    child = outcome.child&.to_h if outcome.respond_to?(:child)
+    child = outcome.child&.to_h
     { step: outcome.step, code: outcome.code, message: outcome.message, child: }.compact
   end
 

@@ -1,4 +1,4 @@
-"""`describe` writes the pickles and parameters of a library's public functions and classes.
+"""`describe` writes the names and parameters of a library's public functions and classes.
 `check` reads them with another version, and prints what no longer works."""
 import inspect
 import pickle
@@ -34,13 +34,11 @@ def parameters_of(value):
 
 def describe():
     for name, value in public_names():
-        is_picklable = name.endswith(f":{value.__qualname__}")
-        yield name, pickle.dumps(value) if is_picklable else None, *parameters_of(value)
+        yield name, *parameters_of(value)
 
 
-def check(name, pickled, old_positions, old_keywords):
+def check(name, old_positions, old_keywords):
     value = resolve_name(name)
-    assert not pickled or pickle.loads(pickled) is value, "its pickle loads something else"
     if value.__name__ == "call_in_thread":  # it passes everything on to its synchronous twin
         value = inspect.getclosurevars(value).nonlocals["function"]
 
