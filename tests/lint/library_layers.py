@@ -25,7 +25,7 @@ LAYERS = {
         "worker": "_steps/ _worker/",
         "testing": "testing/",
         "integrations": "_django_integration _pytest_plugin celery/ cli django/ otel",
-        "entry points": "__init__ __main__ _pickle_names",
+        "entry points": "__init__ __main__",
     },
     TYPESCRIPT: {
         "base": "bare-error duration errors handler hooks info json options result schema state "

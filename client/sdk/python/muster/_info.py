@@ -106,7 +106,7 @@ class QueueInfo:
     cancelled: int
     expired: int
     oldest_waiting_s: float
-    blocked: int = 0  # jobs that wait for their group or for batches; they are in no other count
+    blocked: int  # jobs that wait for their group or for batches; they are in no other count
 
 
 @dataclass

@@ -90,7 +90,7 @@ export async function listJobs({ job, limit = 100, ...rest }: JobFilter = {}): P
 }
 
 /** One entry for each queue. With several brokers, it is `paused` if all of them have paused it. */
-export async function listQueues(): Promise<Required<QueueInfo>[]> {
+export async function listQueues(): Promise<QueueInfo[]> {
   const rows =
     state.fake?.queueRows() ??
     (await request((rows: QueueInfo[]) => Array.isArray(rows) && rows, "GET", "/v1/queues"));
@@ -98,11 +98,10 @@ export async function listQueues(): Promise<Required<QueueInfo>[]> {
 }
 
 /** @internal */
-export function sumQueueRows(rows: object[]): Required<QueueInfo>[] {
-  const queues = new Map<string, Required<QueueInfo>>();
+export function sumQueueRows(rows: object[]): QueueInfo[] {
+  const queues = new Map<string, QueueInfo>();
   for (const row of rows as (QueueInfo & { oldest_waiting_s?: number })[]) {
-    const sum =
-      queues.get(row.queue) ?? ({ queue: row.queue, paused: true } as Required<QueueInfo>);
+    const sum = queues.get(row.queue) ?? ({ queue: row.queue, paused: true } as QueueInfo);
     for (const name of [...(STATES as JobState[]), "blocked" as const])
       sum[name] = (sum[name] ?? 0) + (row[name] ?? 0);
     sum.oldestWaitingS = Math.max(sum.oldestWaitingS ?? 0, row.oldest_waiting_s ?? 0);

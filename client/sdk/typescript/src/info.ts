@@ -81,7 +81,7 @@ export interface QueueInfo extends Record<JobState, number> {
   queue: string;
   paused: boolean;
   /** Jobs that wait for their group or for batches; they are in no other count. */
-  blocked?: number;
+  blocked: number;
   oldestWaitingS: number;
 }
 

@@ -280,9 +280,7 @@ def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
             if once and failure.in_doubt:
                 raise MusterError(f"{method} {path} may or may not have taken effect: {failure}",
                                   failure.code) from failure.__cause__
-            is_unsupported_read = method == "GET" and failure.code == "unknown_type"
-            is_retryable = failure.temporary and not is_unsupported_read
-            if not is_retryable or not call.fail_over_and_pause():
+            if not failure.temporary or not call.fail_over_and_pause():
                 raise failure.to_error() from failure.__cause__
 
         # A retry does not wait again, or the call would time out although muster is back.

@@ -152,15 +152,14 @@ module Muster
         query = wait.positive? ? "?wait=#{(wait * 1000).ceil}ms" : ""
         @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
       rescue HTTP::Failure => e
-        retry if may_retry?(e, method, once) && deadline.pause_and_retry?(@http.urls.size)
+        retry if may_retry?(e, once) && deadline.pause_and_retry?(@http.urls.size)
         raise e.to_error, cause: e.cause
       end
     end
 
-    def may_retry?(failure, method, once)
-      unsupported_read = method == "GET" && failure.code == "unknown_type"
+    def may_retry?(failure, once)
       safe_to_repeat = !once || failure.unsent?
-      failure.temporary && !unsupported_read && safe_to_repeat
+      failure.temporary && safe_to_repeat
     end
 
     def batch_path(name)

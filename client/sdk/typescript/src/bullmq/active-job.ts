@@ -6,7 +6,6 @@ import { formatNotStoredNote } from "../result.js";
 import { missingLock } from "./errors.js";
 import { lineToJson, metaOf, packResult, packSaved, type Saved, savedOf } from "./format.js";
 import {
-  type Row,
   STACK_HEADING,
   STALLED,
   SUMMARY_HEADING,
@@ -66,11 +65,6 @@ function estimateStoredBytes(json: string): number {
 
 function fitsInCheckpoint({ data, dataPatch, progress }: Saved): boolean {
   return estimateStoredBytes(packSaved({ data, dataPatch, progress })) <= UPDATES_MAX_BYTES;
-}
-
-/** An older muster web refuses a preview. */
-async function readCheckpointed(id: string): Promise<Row | undefined> {
-  return (await readJob(id, CHECKPOINT_PREVIEW)) ?? readJob(id);
 }
 
 function toPercent(progress: JobProgress): number {
@@ -169,7 +163,7 @@ export class ActiveJob {
     let pauseMs = POLL_MIN_MS;
     while (!this.delivery.onSettled) {
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
-      const row = await offline.retry(() => readCheckpointed(this.delivery.line.id));
+      const row = await offline.retry(() => readJob(this.delivery.line.id, CHECKPOINT_PREVIEW));
       if (!row) throw missingLock(this.json.id, "updateData");
 
       const storedUpdates = savedOf(row).updates ?? 0;

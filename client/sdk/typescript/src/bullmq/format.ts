@@ -43,7 +43,7 @@ interface DataPatch {
 /** What has changed since the job was added. A completed job has it in its result. */
 export interface Saved {
   data?: unknown;
-  /** Stands in for `data` that is too large. If an older Worker has set `data` too, that wins. */
+  /** Stands in for `data` that is too large. If a stored job has both, `data` wins. */
   dataPatch?: DataPatch | undefined;
   progress?: JobProgress;
   /** How many runs have failed, and how many have ended in any way. */

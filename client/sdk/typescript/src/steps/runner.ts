@@ -10,7 +10,6 @@ import type { AnyJob, StoredResult } from "../handler.js";
 import type { Duration } from "../info.js";
 import { encode, FOR_LINE } from "../json.js";
 import { checkCount, checkStepName, type JobOptions } from "../options.js";
-import { TOO_OLD_CODES } from "../transport/failure.js";
 import type { CallOptions, IfFailed, RunOptions, Steps, Work } from "./api.js";
 import * as calls from "./calls.js";
 import type { StepHost } from "./host.js";
@@ -343,16 +342,9 @@ export class StepRunner implements Steps {
   }
 
   async #loadRows(): Promise<Map<string, StepRow>> {
-    try {
-      const rows = await currentBackend().replay(this.#run);
-      this.#order.load(rows);
-      return new Map(rows.map((row) => [row.name, row]));
-    } catch (error) {
-      const { code, message } = error as MusterError;
-      if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#stopIfOutdated(error);
-      const advice = "upgrade muster web and the broker if they are too old to support steps";
-      throw new MusterError(code, `cannot read the job's steps: ${message}; ${advice}`);
-    }
+    const rows = await currentBackend().replay(this.#run).catch(this.#stopIfOutdated);
+    this.#order.load(rows);
+    return new Map(rows.map((row) => [row.name, row]));
   }
 
   readonly #stopIfOutdated = (error: unknown): never => {

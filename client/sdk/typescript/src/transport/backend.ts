@@ -78,8 +78,7 @@ export async function request<Value>(
       reply = badAnswerFailure(call.url, 200);
     }
 
-    const isUnsupportedRead = method === "GET" && reply.error.code === "unknown_type";
-    if (isUnsupportedRead || !mayRetry(reply, options)) throw reply.error;
+    if (!mayRetry(reply, options)) throw reply.error;
 
     const hasTime = await call.failOverAndPause();
     if (!hasTime) {

@@ -23,7 +23,7 @@ module Muster
         SubmitError.new(e, idempotency_key: submission.options[:idempotency_key])
       end
 
-      # The broker's limit for args, or nil if muster web is away, too old or without a broker.
+      # The broker's limit for args, or nil if muster web is away or without a broker.
       def max_payload
         cached = @cached_limit
         return cached.bytes if cached && !cached.expiry.over?

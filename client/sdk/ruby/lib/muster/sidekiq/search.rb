@@ -50,13 +50,10 @@ module Muster
           set.jobs(text: jid)
         end
 
-        # Under --hide, older programs find no jid, so this tries the search on the newest job.
+        # Under --hide, the search still finds a whole jid, unless that field is hidden too.
         def sees_jids?(set)
           job = newest(set)
-          return false unless job && Job.from_sidekiq?(job.args)
-
-          probe = "jid:#{jid_of(job)}"
-          searchable?(probe) && newest(set, text: probe)&.id == job.id
+          job && Job.from_sidekiq?(job.args) && job.args["sidekiq"]["jid"] != "[hidden]"
         end
 
         def searchable?(word)

@@ -7,7 +7,7 @@ module Muster
     # then write the signal's name to a pipe.
     # @api private
     class Signals
-      SUPPORTED = ENV.key?("MUSTER_CHANNEL_SIGNALS") # not by old workers, nor over TCP
+      SUPPORTED = ENV.key?("MUSTER_CHANNEL_SIGNALS") # not over TCP
 
       def initialize
         @received = {}

@@ -92,7 +92,7 @@ module Muster
         def blocked(**filter)
           return [].lazy unless Stats.new(name).blocked?
 
-          list("scheduled", blocked: true, **filter).reject(&:run_at)
+          list("scheduled", blocked: true, **filter)
         end
       end
 
