@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -28,5 +29,14 @@ int clock_gettime(clockid_t clock, struct timespec *ret)
     long error = syscall(SYS_clock_gettime, clock, ret);
     if (clock == CLOCK_REALTIME && ahead)
         ret->tv_sec += *ahead;
+    return (int)error;
+}
+
+/* Node.js, PostgreSQL and Redis read the time this way. */
+int gettimeofday(struct timeval *restrict tv, void *restrict tz)
+{
+    long error = syscall(SYS_gettimeofday, tv, tz);
+    if (ahead)
+        tv->tv_sec += *ahead;
     return (int)error;
 }
