@@ -4,6 +4,7 @@ target_compile_definitions(record_files PRIVATE _GNU_SOURCE)
 target_compile_options(record_files PRIVATE -Wall -Wextra -fno-builtin -U_FORTIFY_SOURCE)
 target_link_libraries(record_files PRIVATE PkgConfig::ZMQ ${CMAKE_DL_LIBS})
 set_target_properties(record_files PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_dependencies(record_files wall_clock)
 
 function(muster_power_cuts name)
   add_test(NAME power.${name} COMMAND ${MUSTER_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/power_cuts.py
@@ -13,17 +14,6 @@ endfunction()
 
 muster_power_cuts(cuts --cuts 110 first-start steady growth full-log backup restore compaction
                   recovery kill crash-compaction history)
-# Skipped if the repository's history lacks the releases.
-set(older ${releases})
-list(POP_BACK older newest)
-string(TOLOWER upgrade-10-${newest} scenario)
-muster_power_cuts(upgrades --cuts 16 ${scenario})
-set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED ${newest})
-string(TOLOWER "${since_sixth}" scenarios)
-list(POP_BACK scenarios)
-list(TRANSFORM scenarios PREPEND upgrade-10-)
-muster_power_cuts(older_upgrades --cuts 64 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6
-                  upgrade-9 upgrade-10 ${scenarios})
-set_tests_properties(power.older_upgrades PROPERTIES FIXTURES_REQUIRED "${older}")
+muster_power_cuts(upgrades --cuts 88 upgrade-*)
 muster_power_cuts(dropped_syncs --drop-syncs first-start backup restore compaction)
 muster_nightly(power.dropped_syncs) # slow, and it tests the tests

@@ -5,13 +5,15 @@ import select
 import shutil
 import signal
 import subprocess
+import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 import disk
 from lib import wire
 from lib.programs import PATIENCE, bin_folder
-from promises import Broken, Promises, State
+from lib.wall_clock import Clock
+from promises import Broken, State
 
 DATA = "var/lib/muster"  # a first start has to create all three folders
 DIE_WITH_US = ("setpriv", "--pdeathsig=KILL")  # much cheaper than a fork of Python
@@ -47,7 +49,9 @@ class Host:
             f"ipc://{folder}/{name}" for name in ("frontend", "backend", "feed"))
         self.process: subprocess.Popen[bytes] | None = None  # the broker that serves
         self.peers: list[wire.Peer] = []
-        self.environment = {"ASAN_OPTIONS": "exitcode=99:detect_leaks=0"}
+        self.clock = Clock(folder / "clock", time.time())
+        self.environment = self.clock.environment()
+        self.environment["ASAN_OPTIONS"] += ":detect_leaks=0"
 
     def replace_disk_with_image(self, image: disk.Image) -> None:
         """Replaces all files of the disk."""
@@ -76,15 +80,13 @@ class Host:
             raise self.make_exit_error(f"musterd {flag}", process.returncode, output)
 
     @contextlib.contextmanager
-    def serving(self, *flags: str, data: str = DATA, program: pathlib.Path | None = None
-                ) -> Iterator["subprocess.Popen[bytes]"]:
+    def serving(self, *flags: str, data: str = DATA) -> Iterator["subprocess.Popen[bytes]"]:
         """Starts a broker, yields it when it is ready, and kills it afterwards if it still runs."""
         settings = dict(flag.split("=") for flag in (*SETTINGS, *flags))
         words = [f"--data={self.disk / data}", f"--frontend={self.frontend}",
                  f"--backend={self.backend}", f"--feed={self.feed}",
                  *map("=".join, settings.items())]
-        with self.start_process(*DIE_WITH_US, program or bin_folder() / "musterd",
-                                *words) as process:
+        with self.start_process(*DIE_WITH_US, bin_folder() / "musterd", *words) as process:
             try:
                 if not select.select([process.stdout], [], [], PATIENCE)[0]:
                     raise Broken(f"the broker is not ready after {PATIENCE} s")
@@ -118,11 +120,17 @@ def ask(client: wire.Client, symbol: str, **fields: Any) -> Any:
     return body
 
 
-def read_state(client: wire.Client, promises: Promises) -> State:
-    numbers = promises.job_numbers()  # the releases kept no args of jobs that had ended
+def number_and_payload(job: dict[str, Any]) -> tuple[Any, Any]:
+    match job["args"]:
+        case [int(number), bytes(payload)]:
+            return number, payload
+    return job["id"], job["args"]  # a job of a release's sample
+
+
+def read_state(client: wire.Client) -> State:
     state: State = {}
     for job in client.all_jobs():
-        number, payload = job["args"] or (numbers.get(job["id"]), None)
+        number, payload = number_and_payload(job)
         if ("job", number) in state:
             raise Broken(f"job {number} is there twice")
         waits = job["state"] in ("scheduled", "ready", "running")

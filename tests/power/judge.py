@@ -45,6 +45,7 @@ class Judge(Host):
     def check_promises_kept(self, cut: Cut) -> None:
         """Raises Broken unless the files that the cut has left keep all promises."""
         self.replace_disk_with_image(cut.image())
+        self.clock.set(cut.past.ended_at)
         restore = cut.past.promises.restore
         if restore and restore.acknowledged >= cut.moment:
             self.check_unfinished_restore(cut)
@@ -71,7 +72,7 @@ class Judge(Host):
         if verify_first:
             self.run_musterd("--verify")
         with self.serving_client() as client:
-            state = read_state(client, promises)
+            state = read_state(client)
             promises.check_state_allowed(state, cut.moment, cut.moment)
             if client.welcome.epoch <= epoch:
                 raise Broken(f"epoch {client.welcome.epoch} follows epoch {epoch}")
@@ -84,7 +85,7 @@ class Judge(Host):
         complete."""
         try:
             with self.serving_client() as client:
-                state = read_state(client, cut.past.promises)
+                state = read_state(client)
         except Refused as refusal:
             if "unfinished restore" not in str(refusal):
                 raise
@@ -103,7 +104,7 @@ class Judge(Host):
                 raise
             return
         with self.serving_client(f"{path}.restored") as client:
-            state = read_state(client, cut.past.promises)
+            state = read_state(client)
         cut.past.promises.check_state_allowed(state, promise.asked,
                                               min(promise.acknowledged, cut.moment))
 

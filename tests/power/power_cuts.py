@@ -4,6 +4,7 @@ checks that a broker on these files has all that was acknowledged. Stops at the 
 import argparse
 import collections
 import concurrent.futures
+import fnmatch
 import itertools
 import multiprocessing
 import os
@@ -22,9 +23,8 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration")
 
 import disk  # noqa: E402
 from judge import Cut, Judge  # noqa: E402
-from lib.released import is_selected  # noqa: E402
 from promises import Broken  # noqa: E402
-from scenarios import SCENARIOS, UPGRADES, build_released_broker  # noqa: E402
+from scenarios import SCENARIOS  # noqa: E402
 from session import Past, Session  # noqa: E402
 
 CUTS_PER_RECORDING = 100
@@ -94,20 +94,17 @@ def scenario_seed_pairs(options: argparse.Namespace) -> Iterator[tuple[str, int]
 
 
 def run_cuts(options: argparse.Namespace) -> None:
-    for name, (commit, _) in UPGRADES.items():
-        if name in options.scenarios:
-            build_released_broker(commit)  # builds it
     began, todo = time.monotonic(), scenario_seed_pairs(options)
     share = min(CUTS_PER_RECORDING, -(-options.cuts // len(options.scenarios)))
+    wanted = max(options.cuts, share * len(options.scenarios))  # so that each gets its turn
     images: set[int] = set()
     counts: collections.Counter[str] = collections.Counter()
     running: dict[concurrent.futures.Future[set[int]], str] = {}
     with concurrent.futures.ProcessPoolExecutor(options.jobs,
                                                 multiprocessing.get_context("fork")) as pool:
         try:
-            while len(images) < options.cuts or running:
-                if len(running) < options.jobs and (
-                        len(images) + share * len(running) < options.cuts):
+            while len(images) < wanted or running:
+                if len(running) < options.jobs and len(images) + share * len(running) < wanted:
                     scenario, seed = next(todo)
                     running[pool.submit(record_and_check_cuts, scenario, seed, share,
                                         options.build)] = scenario
@@ -159,7 +156,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("build", type=pathlib.Path, metavar="BUILD_FOLDER",
                         help="where the targets musterd and record_files are built")
     parser.add_argument("scenarios", nargs="*", metavar="SCENARIO",
-                        help=f"{', '.join(SCENARIOS)} (default: all)")
+                        help=f"{', '.join(SCENARIOS)}, or a pattern with * (default: all)")
     parser.add_argument("--cuts", type=parse_positive_int, default=1000, metavar="COUNT",
                         help="check at least this many distinct images (default: 1000)")
     parser.add_argument("--seed", type=parse_positive_int, default=1, metavar="N",
@@ -171,15 +168,17 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--replay", type=lambda text: pathlib.Path(text, "cut.pickle"),
                         metavar="FOLDER", help="check the cut that a failure has kept there")
     options = parser.parse_intermixed_args()
-    for name in set(options.scenarios) - set(SCENARIOS):
-        parser.error(f"no scenario is called {name!r}: expected one of {', '.join(SCENARIOS)}")
+    for pattern in options.scenarios:
+        if not fnmatch.filter(SCENARIOS, pattern):
+            parser.error(f"no scenario is called {pattern!r}: expected one of "
+                         f"{', '.join(SCENARIOS)}")
+    options.scenarios = [name for pattern in options.scenarios or ["*"]
+                         for name in fnmatch.filter(SCENARIOS, pattern)]
     for path in "bin/musterd", "tests/librecord_files.so":
         if not (options.build / path).is_file():
             parser.error(f"expected a build folder, but {options.build} has no {path}")
     if options.replay and not options.replay.is_file():
         parser.error(f"expected the folder that a failure has named: there is no {options.replay}")
-    left_out = {name for name, (commit, _) in UPGRADES.items() if not is_selected(commit)}
-    options.scenarios = options.scenarios or [name for name in SCENARIOS if name not in left_out]
     return options
 
 

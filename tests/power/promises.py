@@ -42,12 +42,6 @@ class Promises:
         served yet."""
         return max((epoch for told, epoch in self.epochs if told < moment), default=0)
 
-    def job_numbers(self) -> dict[str, int]:
-        """Returns each job's number in the test, by its ID."""
-        return {value: number for change in self.changes
-                for (what, number), value in change.values.items()
-                if what == "ID of job" and isinstance(value, str)}
-
     def allowed_values(self, earliest: float, latest: float) -> dict[Key, list[Any]]:
         """The values that each key may have in a state from between these moments."""
         allowed: dict[Key, list[Any]] = {}

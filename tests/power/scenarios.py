@@ -8,19 +8,13 @@ from collections.abc import Callable
 
 import disk
 from broker import DATA, Killed
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, build_release, releases_since
+from lib.samples import OPENED_AT, Sample, samples_of
 from promises import Broken, Promise
 from session import Session
-from workload import TOP_LEVEL, Workload
+from workload import Workload
 
 BACKUP = "backups/first"
 MARK_BYTES = 16  # so many random bytes identify a value
-# For each scenario, a release and the format that it leaves.
-UPGRADES = {"upgrade-2": (FIRST, 2), "upgrade-3": (SECOND, 3), "upgrade-4": (SECOND, 4),
-            "upgrade-5": (THIRD, 5), "upgrade-6": (THIRD, 6), "upgrade-9": (FOURTH, 9),
-            "upgrade-10": (FIFTH, 10),
-            **{f"upgrade-10-{ordinal}": (commit, 10)
-               for commit, ordinal in releases_since(SIXTH).items()}}
 
 
 def run_broker_with_workload(session: Session, steps: int) -> None:
@@ -107,29 +101,23 @@ def drive_history_compaction(session: Session) -> None:
                  "needs more empty rows")
 
 
-def build_released_broker(commit: str) -> pathlib.Path:
-    return build_release(commit) / "build/bin/musterd"
-
-
-def drive_upgrade(commit: str, level: int, session: Session) -> None:
-    """Today's broker takes over the files of a release, and then needs its own format. A
-    release leaves format 6 if it is killed. Later ones are killed too, with a signal stored."""
-    with contextlib.suppress(Killed), session.serving(program=build_released_broker(commit)):
-        workload = Workload(session, min(level, TOP_LEVEL))
-        workload.do_random_actions(14)
-        workload.force_format_upgrade()
-        if level >= 9:
-            workload.submit_and_signal()
-        if level >= 10:
-            workload.submit([20], queue="idle", handle_cancelled=1)
-        if level >= 6:
-            workload.submit_job_only_in_wal()
-            session.kill()
+def drive_upgrade(sample: Sample, session: Session) -> None:
+    """Today's broker takes over the files of a killed release. A first start, which is then undone,
+    shows what they hold."""
+    session.clock.set(OPENED_AT)
+    sample.unpack(session.folder)
+    shutil.copytree(session.folder / "killed", session.disk / DATA)
+    image = disk.read_image(session.disk)
     session.restart_recording()
+    with session.serving():
+        Workload(session).promise_shown_state()
+    promises = session.promises.still_valid_after_cut(session.current_moment())
+    promises.epochs.clear()
+    session.begin_recording(image, promises)
     with session.serving():
         workload = Workload(session)
         workload.submit_few_pipelined()
-        workload.force_format_upgrade()
+        workload.submit_and_signal()
         workload.do_random_actions(2)
 
 
@@ -200,4 +188,5 @@ SCENARIOS: dict[str, Callable[[Session], None]] = {
     "compaction": drive_compaction, "recovery": drive_recovery_from_cut,
     "kill": drive_kill_in_sync, "crash-compaction": drive_compaction_after_kill,
     "history": drive_history_compaction,
-    **{name: functools.partial(drive_upgrade, *origin) for name, origin in UPGRADES.items()}}
+    **{f"upgrade-{sample.commit}-{sample.format}": functools.partial(drive_upgrade, sample)
+       for sample in samples_of("store")}}

@@ -12,7 +12,7 @@ from typing import Any
 import disk
 from broker import Host
 from lib import wire
-from lib.programs import PATIENCE, bin_folder, preloaded
+from lib.programs import PATIENCE
 from promises import Broken, Promise, Promises, State
 from recording import Kind, Recording, parse_records
 
@@ -23,6 +23,7 @@ class Past:
     recording: Recording
     promises: Promises
     begin: int
+    ended_at: float  # by the brokers' clock
 
     @functools.cached_property
     def cut_moments(self) -> list[int]:
@@ -40,9 +41,8 @@ class Session(Host):
         super().__init__(folder)
         self.rng = rng
         self.log = folder / "recording"
-        self.environment = preloaded(bin_folder().parent / "tests/librecord_files.so",
-                                     RECORD_FILE=str(self.log))
-        self.environment["ASAN_OPTIONS"] += ":detect_leaks=0"
+        self.environment["LD_PRELOAD"] += ":librecord_files.so"
+        self.environment["RECORD_FILE"] = str(self.log)
         self.begin_recording({"": None, "backups": None}, Promises())
 
     def begin_recording(self, image: disk.Image, promises: Promises) -> None:
@@ -68,7 +68,7 @@ class Session(Host):
         if paths := self.recording.differing_paths(self.disk):
             raise Broken(f"the recording does not explain {', '.join(paths)}: add the call that "
                          "has changed it to tests/power/record_files.c")
-        return Past(self.recording, self.promises, self.begin)
+        return Past(self.recording, self.promises, self.begin, self.clock.now())
 
     @contextlib.contextmanager
     def serving(self, *flags: str, **more: Any) -> Iterator["subprocess.Popen[bytes]"]:

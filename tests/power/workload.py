@@ -13,15 +13,12 @@ from lib.programs import PATIENCE
 from promises import Promise, State
 from session import Session
 
-TOP_LEVEL = 5  # the newest store format that needs requests of its own
 RETRY, DELETE = 1, 2  # actions of PARKED
 
 
 class Workload:
-    """Random requests that use only what the store format `level` can hold."""
-
-    def __init__(self, session: Session, level: int = TOP_LEVEL) -> None:
-        self.session, self.rng, self.level = session, session.rng, level
+    def __init__(self, session: Session) -> None:
+        self.session, self.rng = session, session.rng
         # The name of its kind and its queue.
         self.name = f"w{session.current_moment()}-{self.rng.getrandbits(32)}"
         self.client = session.connect(wire.Client)
@@ -38,25 +35,17 @@ class Workload:
             self.submit_few_pipelined, self.submit_few_pipelined, self.submit_many,
             self.submit_large, self.run_jobs_to_completion, self.run_jobs_to_completion,
             self.park_delete_and_retry, self.submit_and_cancel, self.toggle_pause,
-            self.put_schedule]
-        steps += {3: [self.set_defaults], 4: [self.set_defaults, self.start_job_and_checkpoint],
-                  5: [self.set_defaults, self.start_job_and_checkpoint, self.set_limit,
-                      self.submit_ordered_batch]
-                  }.get(self.level, [])
+            self.put_schedule, self.set_defaults, self.start_job_and_checkpoint, self.set_limit,
+            self.submit_ordered_batch]
         self.rng.shuffle(steps)
         for step in itertools.islice(itertools.cycle(steps), count):
             step()
-
-    def force_format_upgrade(self) -> None:
-        """Stores what needs the format `level`."""
-        {2: self.put_schedule, 3: self.set_defaults, 4: self.start_job_and_checkpoint,
-         5: self.submit_ordered_batch}[self.level]()
 
     def promise_shown_state(self) -> None:
         """Reads the broker's state, and records it as a promise: what was shown must not be
         lost."""
         promise, promises = self.session.add_promise({}), self.session.promises
-        state = read_state(self.client, promises)
+        state = read_state(self.client)
         promise.values = {**dict.fromkeys(promises.allowed_values(promise.asked, promise.asked)),
                           **state}
         promise.acknowledged = self.session.current_moment()
@@ -111,8 +100,6 @@ class Workload:
     # ---- running ----
 
     def update_expected(self, ids: list[int], **fields: Any) -> State:
-        if self.level < TOP_LEVEL and fields.get("state") in ("completed", "cancelled"):
-            fields["payload"] = None  # not kept by the releases
         for job_id in ids:
             number, job = self.jobs[job_id]
             self.jobs[job_id] = number, job._replace(**fields)
