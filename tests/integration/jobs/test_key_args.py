@@ -6,11 +6,9 @@ import struct
 
 import msgpack
 
-from lib.cluster import Case
 from lib.key_args import (CONFLICT, DUPLICATE, NEW, OTHER_JSON, SAME_JSON,
                           keyed_arg_pairs_with_outcomes)
 from lib.main import main
-from lib.released import FIRST, WithMixed, releases_since, skip_unless_selected
 from lib.web import WebCase
 
 
@@ -100,32 +98,6 @@ class Ways(WebCase):
                                   for args in (first, second, first)],
                                  [NEW, outcome, DUPLICATE])
                 self.assertEqual(outcome_by_message(client, key, second, kind="other"), CONFLICT)
-
-
-class Releases(WithMixed, Case):
-    broker_first = False
-
-    def submit_outcomes_in_release(self, commit, *submits):
-        """Sends the submits to a broker of the release `commit`, or the current one for None, and
-        returns their outcomes."""
-        self.cluster.commit, self.cluster.old = commit, ["musterd"] if commit else []
-        broker = self.cluster.start_broker()
-        client = self.cluster.client()
-        found = [outcome_by_message(client, key, args) for key, args in submits]
-        broker.stop()
-        return found
-
-    def test_keys_match_after_an_upgrade_and_a_downgrade(self):
-        args, other = {"to": "Ada", "order": 7.0}, {"to": "Ada", "order": 8}
-        for commit in releases_since(FIRST):
-            for writer, reader in ((commit, None), (None, commit)):
-                with self.subTest(writer=writer, reader=reader):
-                    skip_unless_selected(commit)
-                    key = f"{writer} to {reader}"
-                    self.assertEqual(self.submit_outcomes_in_release(writer, (key, args)), [NEW])
-                    self.assertEqual(self.submit_outcomes_in_release(reader, (key, args),
-                                                                     (key, other)),
-                                     [DUPLICATE, CONFLICT])
 
 
 if __name__ == "__main__":

@@ -1,15 +1,13 @@
 """Tests musterd --migrate in databases as people have them, and which role may do what
 afterwards."""
 import re
-import signal
 import subprocess
 
-from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
-from lib.postgres_case import STANDBY, FromSql
-from lib.programs import bin_folder, wait_for
-from lib.released import SECOND, SIXTH, build_release, for_releases_since, releases_since
+from lib.postgres_case import FromSql
+from lib.programs import bin_folder
+from lib.samples import for_each_sample, restore_dump, sample_of_test, samples_of
 from lib.wire import SOURCE
 
 SUBMIT = "SELECT muster.submit('k')"
@@ -33,13 +31,16 @@ class Empty(FromSql):
     def drop_muster_schemas(self):
         self.sql("DROP SCHEMA IF EXISTS muster, muster_views CASCADE")
 
-    def migrate(self, programs=None, store=None):
-        musterd = (programs or bin_folder()) / "musterd"
-        done = subprocess.run([musterd, "--migrate", "--store",
+    def migrate(self, store=None):
+        done = subprocess.run([bin_folder() / "musterd", "--migrate", "--store",
                                store or self.cluster.settings["store"]],
                               capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
+
+    def restore_sample(self, sample, store=None):
+        self.drop_muster_schemas()
+        restore_dump(sample.read_text("dump.sql"), store or self.cluster.settings["store"])
 
     def run_advised_statements(self, advice):
         """Runs the statements that --migrate has printed."""
@@ -121,6 +122,13 @@ class Rights(Empty):
 
 
 class Migrate(Empty):
+    @property
+    def sample(self):
+        return sample_of_test(self)
+
+    def sample_version(self):
+        return {"baa2499": 3, "a71977c": 5, "3d2612d": 6}.get(self.sample.commit, 8)
+
     def test_in_the_database_of_somebody_else(self):
         self.sql(f"ALTER DATABASE {self.database} OWNER TO muster")
         status, _, advice = self.musterd("--migrate")
@@ -136,46 +144,35 @@ class Migrate(Empty):
         self.assertTrue(self.role_may_execute("broker", "TABLE muster_views.runs"))
 
     def restore_schema_only_dump(self):
-        dump = subprocess.run([f"{BINARIES}/pg_dump", "-sxO", self.address], check=True,
-                              capture_output=True).stdout
+        dump = subprocess.check_output([f"{BINARIES}/pg_dump", "-sxO", self.address], text=True)
         self.drop_muster_schemas()
-        subprocess.run([f"{BINARIES}/psql", "-Xq", "-v", "ON_ERROR_STOP=1",
-                        self.cluster.settings["store"]], input=dump, check=True,
-                       stdout=subprocess.DEVNULL)
+        restore_dump(dump, self.cluster.settings["store"])
 
-    def check_tables_without_rows(self, programs):
+    def assert_version_is_found_without_rows(self, create_schema, version):
         for lose_rows in (self.restore_schema_only_dump, lambda: self.sql(TRUNCATE)):
             self.drop_muster_schemas()
-            versions = int(self.migrate(programs).split("version ")[1].split(",")[0])
+            create_schema()
             lose_rows()
-            self.assertRegex(self.migrate(), rf"previously {versions}|ready \(version {versions}")
+            self.assertRegex(self.migrate(), rf"previously {version}|ready \(version {version}")
             self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)
             self.sql(SUBMIT)
 
     def test_tables_without_rows(self):
-        for release in releases_since(SECOND):
-            with self.subTest(release=release):
-                self.check_tables_without_rows(build_release(release) / "build/bin")
-        self.check_tables_without_rows(bin_folder())
+        version = re.search(r"version (\d+)", self.migrate())[1]
+        self.assert_version_is_found_without_rows(self.migrate, version)
         self.restore_schema_only_dump()
         self.assert_sql_submit_works()  # The restored structure works even without --migrate.
 
-    def test_jobs_rows_and_grants_of_the_second_release(self):
-        self.check_jobs_rows_and_grants(SECOND, "previously 3")
-        self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE proname ~ '^submit.*4'"),
-                         "submit_4")
-        self.assertFalse(self.role_may_execute(
-            "analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL, '{}')"))
+    @for_each_sample("postgres")
+    def check_tables_without_rows(self):
+        self.assert_version_is_found_without_rows(lambda: self.restore_sample(self.sample),
+                                                  self.sample_version())
 
-    @for_releases_since(SIXTH, "test_jobs_rows_and_grants_of_the_{}_release")
-    def check_current_schema(self, commit):
-        self.check_jobs_rows_and_grants(commit, "is ready")
-
-    def check_jobs_rows_and_grants(self, commit, report):
+    @for_each_sample("postgres")
+    def check_jobs_rows_and_grants(self):
         """The migration keeps jobs, rows and grants when an administrator owns the schema and has
         narrowed the rights."""
-        programs = build_release(commit) / "build/bin"
-        self.migrate(programs, store=self.address)
+        self.restore_sample(self.sample, store=self.address)
         self.sql("CREATE ROLE app; CREATE ROLE analyst;"
                  "GRANT USAGE ON SCHEMA muster TO app, analyst, broker;"
                  "GRANT ALL ON ALL TABLES IN SCHEMA muster TO broker;"
@@ -185,13 +182,9 @@ class Migrate(Empty):
                  "REVOKE EXECUTE ON FUNCTION muster.submit_many FROM PUBLIC;"
                  "CREATE VIEW public.uses_it AS SELECT muster.submit('viewed');"
                  "ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
-        old = self.cluster.start("old", [programs / "musterd", *self.cluster.broker_command()[1:]])
-        old.wait_ready(READY)
-        stored = self.sql(SUBMIT)
-        self.wait_inbox_empty()
-        self.assertEqual(old.stop(), 0)
         pending = self.sql("SELECT muster.submit('k', delay => '1 h', backoff => 'fixed:1s')")
-        self.assertIn(report, self.migrate(store=self.address))
+        self.assertRegex(self.migrate(store=self.address),
+                         rf"(previously|ready \(version) {self.sample_version()}")
         self.assertTrue(self.role_may_execute("app",
                                               "SELECT muster.submit('k', backoff => 'fixed:1s')"))
         self.assertTrue(self.role_may_execute("app", "SELECT muster.submit('k', group_key => 'g')"))
@@ -199,46 +192,33 @@ class Migrate(Empty):
         viewed = self.sql("TABLE public.uses_it")
         self.assertTrue(self.role_may_execute("analyst", "SELECT group_key FROM muster.jobs"))
         self.assert_sql_submit_works()
-        self.assertEqual([self.job_by_key(key)["state"] for key in (stored, pending, viewed)],
-                         ["ready", "scheduled", "ready"])
+        self.assertEqual([self.job_by_key(key)["state"] for key in (pending, viewed)],
+                         ["scheduled", "ready"])
+        self.assertEqual(self.job_by_key("k", "--queue=paused")["state"], "ready")
+        if self.sample_version() == 3:
+            self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE proname ~ '^submit.*4'"),
+                             "submit_4")
+            self.assertFalse(self.role_may_execute(
+                "analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL, '{}')"))
 
-    def start_old_broker(self, name, line):
-        command = self.cluster.broker_command(data=self.cluster.folder / name)
-        old = self.cluster.start(name, [build_release(SECOND) / "build/bin/musterd", *command[1:]])
-        old.wait_ready(line)
-        return old
-
-    def assert_migrate_refused(self, broker):
-        status, _, err = self.musterd("--migrate")
-        self.assertEqual(status, 3, err)
-        self.assertIn(broker, err)
-        self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), "3")
-
-    def test_not_under_an_older_broker(self):
-        """--migrate refuses while an older broker or standby runs, because that would drop the
-        options that it does not know."""
-        self.migrate(build_release(SECOND) / "build/bin")
-        self.cluster.settings["shard"] = 7
-        old = self.start_old_broker("old", READY)
-        self.assert_migrate_refused("serving shard 7")
-        standby = self.start_old_broker("standby", STANDBY)
-        standby.signal(signal.SIGSTOP)
-        self.assertEqual(old.stop(), 0)
-        self.assert_migrate_refused("standby shard 7")
-        standby.kill()
+    @for_each_sample("postgres", lambda sample: sample.commit == "baa2499")
+    def check_schema_3_needs_an_outage(self):
+        """A broker of that schema would drop the options that it does not know. --migrate knows it
+        by its connection's name, and a new epoch stops one that is only cut off."""
+        self.restore_sample(self.sample)
+        epoch = int(self.sql("SELECT epoch FROM muster.shard"))
+        session = self.open_session()
+        for name in "musterd serving shard 7", "musterd standby shard 7 at host":
+            session.sql(f"SET application_name = '{name}'")
+            status, _, err = self.musterd("--migrate")
+            self.assertEqual(status, 3, err)
+            self.assertIn(name, err)
+            self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), "3")
+        session.sql("RESET application_name")
         self.assertIn("previously 3", self.migrate())
+        self.assertGreater(int(self.sql("SELECT epoch FROM muster.shard")), epoch)
         self.assert_sql_submit_works()
         self.assertIn("is ready", self.migrate())
-
-    def test_an_older_broker_that_was_cut_off_does_not_return(self):
-        self.migrate(build_release(SECOND) / "build/bin")
-        old = self.start_old_broker("old", READY)
-        old.signal(signal.SIGSTOP)
-        wait_for(lambda: not self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-                                      " WHERE application_name LIKE 'musterd%'"), "no sessions")
-        self.migrate()
-        old.signal(signal.SIGCONT)
-        self.assertEqual(old.wait(), 1)
 
     def test_a_standby_does_not_take_over_a_newer_schema(self):
         self.migrate()
@@ -272,11 +252,11 @@ class SchemaFile(Empty):
         self.sql(f"SET ROLE broker; {text}")
         documented = self.dump_statements()
         self.assertIn("CREATE FUNCTION muster . submit (", "".join(documented))
-        for release in (None, *releases_since(SECOND)):
-            with self.subTest(upgraded_from=release):
+        for sample in (None, *samples_of("postgres")):
+            with self.subTest(upgraded_from=sample):
                 self.drop_muster_schemas()
-                if release:
-                    self.migrate(build_release(release) / "build/bin")
+                if sample:
+                    self.restore_sample(sample)
                 version = re.search(r"(version \d+)[,)]", self.migrate())[1] + ","
                 self.assertIn(version, text.splitlines()[0])
                 self.assertEqual(documented, self.dump_statements())

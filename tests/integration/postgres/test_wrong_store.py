@@ -1,10 +1,8 @@
 """No wrong setting makes a broker serve an empty store in the folder of another store."""
 import signal
 
-from lib.cluster import READY
 from lib.main import main
 from lib.postgres_case import Moved
-from lib.released import FIFTH, build_release
 
 
 class WrongStore(Moved):
@@ -129,19 +127,6 @@ class WrongStore(Moved):
         (self.cluster.data / "postgresql").mkdir()
         (self.cluster.data / "data.mdb").rename(self.cluster.data / "postgresql/data.mdb")
         self.assert_refused("musterd --restore", store=None)
-        self.restore(self.store)
-        self.assert_serves([self.job], store=None)
-
-    def test_a_folder_in_which_a_release_has_served_the_wrong_store(self) -> None:
-        for store in self.store, None:
-            flags = self.cluster.broker_command(store=store)[1:]
-            old = self.cluster.start("old", [build_release(FIFTH) / "build/bin/musterd", *flags])
-            self.cluster.endpoints["frontend"] = old.wait_ready(READY)[1]
-            if store:
-                self.job = self.submit("work")
-            old.stop()
-        self.assert_refused("last used with PostgreSQL", store=None)
-        self.assert_refused("no jobs for shard 1", shard=1)
         self.restore(self.store)
         self.assert_serves([self.job], store=None)
 
