@@ -54,14 +54,6 @@ function(muster_brief test)
   set_tests_properties(${test}.brief PROPERTIES LABELS "${labels}" COST 10)
 endfunction()
 
-# The releases' ordinals, from FIRST on. Each names the fixture that builds its release.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS integration/lib/released.py)
-file(STRINGS integration/lib/released.py lines REGEX "^    \"[a-z]+\": \"[0-9a-f]+\",")
-string(TOUPPER "${lines}" releases)
-list(TRANSFORM releases REPLACE "^    \"([A-Z]+)\".*" "\\1")
-list(FIND releases SIXTH sixth)
-list(SUBLIST releases ${sixth} -1 since_sixth)
-
 foreach(folder lib unit fuzz core sim mutants integration power e2e demo lint schedule)
   add_subdirectory(${folder})
 endforeach()

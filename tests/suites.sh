@@ -85,7 +85,7 @@ run_subject() {
     case $subject in broker | docs | release | sdk | web) build_plain programs ;; esac
     configure_sanitized
     ninja -C build/sanitize
-    # Many of these tests run several releases at once, so three for each core would starve.
+    # Many of these tests run two releases at once, so three for each core would starve.
     [ "$subject" != release ] || : "${CTEST_PARALLEL_LEVEL:=$((2 * $(nproc)))}"
     run_ctest build/sanitize -L "^$subject\$" "$@"
     summarize
@@ -162,7 +162,7 @@ run_ctest_and_lint() {
 # run_ci_suite [CTEST-OPTION...]
 run_ci_suite() {
     build_for_full_suite
-    export PREFER_PLAIN_PROGRAMS=1 NEWEST_RELEASE_ONLY=1
+    export PREFER_PLAIN_PROGRAMS=1
     run_ctest_and_lint -LE '^nightly$' "$@"
     summarize
 }

@@ -25,8 +25,7 @@ LINT_CHECK = re.compile(r"(?ms)(.*?)^(lint\.[\w-]+): (ok|\d+ faults|skipped: )([
 # a Debian package is missing, but ./run stops before the tests if apt fails.
 ALLOWED_SKIPS = (
     # By design.
-    "only the full run tests older releases", "Celery's own signal handler fails",
-    "PostgreSQL 13 has no", "needs the system's Ruby",
+    "Celery's own signal handler fails", "PostgreSQL 13 has no", "needs the system's Ruby",
     # The Python library's unit tests run in several environments, and these cases in only some.
     "it needs Python 3.14", "it evaluates annotations at once", "Pydantic 1 has one kind of alias",
     "could not import 'opentelemetry",

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from lib.conformance.checks import SUBJECTS, setUpModule  # noqa: F401
 from lib.conformance.outage import App, OutageCase
 from lib.main import main
-from lib.released import NEWEST, copy_library_tests, prepare_subject
+from lib.released import LAST_RELEASE, copy_library_tests, prepare_subject
 
 
 class NoRoom(OutageCase):
@@ -16,7 +16,7 @@ class NoRoom(OutageCase):
         apps = [App(self, language) for language in SUBJECTS]
         for app in apps:
             self.assert_problem(self.ask("POST", "/v1/jobs", app.line(first)), 503, code)
-            app.subject = prepare_subject(copy_library_tests(NEWEST, False), app.name)
+            app.subject = prepare_subject(copy_library_tests(LAST_RELEASE, False), app.name)
             process = app.start()
             for args in first, "b":
                 process.spool(args, group_key="g", ordered=True)

@@ -10,7 +10,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres_case import STANDBY, PairCase
 from lib.programs import wait_for
-from lib.released import NEWEST, WithMixed
+from lib.released import WithMixed
 from lib.web import WebCase
 
 KINDS = {"work": 'exec sh "$HANDLERS/work.sh" 0.05', "hold": 'exec sh "$HANDLERS/gate.sh" gate',
@@ -41,7 +41,7 @@ class Application(threading.Thread):
 
 
 class Upgrade(WithMixed):
-    commit, old = NEWEST, PARTS
+    old = PARTS
     settings = {"lease": "30s", "restart-grace": "30s"}  # No worker dies here.
 
     def upgrade(self, *parts):
