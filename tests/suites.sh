@@ -57,6 +57,8 @@ run_short_suite() {
     need_npm $SDK timeout --foreground --kill-after=2 60 & # only one test needs these tools
     build_with_tests
     wait
+    # With optimized programs and no servers, these tests leave room for a fourth on each core.
+    : "${CTEST_PARALLEL_LEVEL:=$((4 * $(nproc)))}"
     run_ctest build -L '^(unit|core|short)$' -LE long "$@"
     cat <<'END'
 
