@@ -138,7 +138,7 @@ static int parse_options(struct translation *r, const struct option_source *a,
 
 int parse_submit_options(struct translation *r, const struct msg_submit *m, struct job_request *ret)
 {
-    bool usual = m->priority == PRIORITY_DEFAULT; /* released clients always send it */
+    bool usual = m->priority == PRIORITY_DEFAULT; /* the protocol counts it as absent */
     uint64_t has = usual ? m->has & ~MSG_BIT(submit, priority) : m->has;
     return parse_options(
         r, &(struct option_source){m, has, m->no_default, offsetof(struct job_option_row, submit)},

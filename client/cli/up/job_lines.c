@@ -98,18 +98,14 @@ static void print_error(const json_t *event, const json_t *error)
     print_truncated_reason(*message ? message : json_text(event, "code"));
 }
 
-/* A snooze has no message, but its log often ends with the reason: either in a library's summary,
- * or in the last line. */
+/* A snooze has no message, but the last line of its log often gives the reason. */
 static void print_snooze_reason(const json_t *attempt)
 {
-    static const char summary[] = "\nfailed with ";
     const char *log = json_text(attempt, "log");
     size_t end = strlen(log);
     while (end && log[end - 1] == '\n')
         end--;
     const char *newline = memrchr(log, '\n', end), *start = newline ? newline + 1 : log;
-    for (const char *at = strstr(log, summary); at; at = strstr(start, summary))
-        start = at + strlen(summary);
     char *line = end ? strndup(start, strcspn(start, "\n")) : NULL;
     if (line)
         print_truncated_reason(line);

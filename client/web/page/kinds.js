@@ -11,7 +11,7 @@ export function waitingKindsOf(queue, waiting, workers) {
   const unavailable = workers.filter((one) => one.state === "draining" || one.failing.length);
   return waiting
     .filter((one) => one.queue === queue)
-    .flatMap((one) => one.kinds ?? [])
+    .flatMap((one) => one.kinds)
     .map(({ kind, oldest_waiting_s: seconds, no_worker }) => ({
       kind,
       seconds,

@@ -185,7 +185,7 @@ interface Kind {
 
 interface WaitingKinds {
   queue: string;
-  kinds: { kind: string; oldest_waiting_s: number; no_worker: boolean }[] | null;
+  kinds: { kind: string; oldest_waiting_s: number; no_worker: boolean }[];
 }
 
 interface LimitSettings {
@@ -246,7 +246,7 @@ interface Worker {
 interface Stats {
   time: string;
   version: string;
-  commit?: string;
+  commit: string;
   shard: number;
   epoch: number;
   host: string;

@@ -14,7 +14,6 @@ class Snooze extends Error {} // throw new Snooze("10s"): run it again later; th
 // Reports progress: tell(job, { progress: { done: 3, total: 9 } }); or a checkpoint:
 // tell(job, { checkpoint: VALUE }), which the next attempt finds in job.checkpoint.
 function tell(job, what) {
-  if (!job.reports) return; // older workers do not accept reports
   write(`${JSON.stringify({ id: job.id, ...what })}\n`);
 }
 

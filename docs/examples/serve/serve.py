@@ -24,8 +24,7 @@ class Snooze(Exception):
 def tell(job, **what):
     """Reports progress: tell(job, progress={"done": 3, "total": 9}); or a checkpoint:
     tell(job, checkpoint=VALUE), which the next attempt finds in job["checkpoint"]."""
-    if "reports" in job:  # older workers do not accept reports
-        write(json.dumps({"id": job["id"], **what}))
+    write(json.dumps({"id": job["id"], **what}))
 
 
 def write(line):

@@ -20,7 +20,7 @@ end
 # Reports progress: tell(job, progress: { done: 3, total: 9 }); or a checkpoint:
 # tell(job, checkpoint: VALUE), which the next attempt finds in job["checkpoint"].
 def tell(job, **what)
-  write(JSON.generate(id: job["id"], **what)) if job["reports"] # older workers do not accept them
+  write(JSON.generate(id: job["id"], **what))
 end
 
 # JSON takes only UTF-8.

@@ -12,7 +12,6 @@ from lib.programs import wait_for
 from lib.small_disk import (ARGS, DISK_MIB, MIB, RESERVE_MIB, Disk, enter, hog, mount_image,
                             mount_small, run)
 
-MARGIN_MIB = 16  # beside the reserve: below it no copy is made
 REFUSALS = ("disk_full", "disk_reserve")
 NO_BTRFS = "btrfs needs mkfs.btrfs (btrfs-progs), loop devices and a kernel that has it"
 

@@ -69,7 +69,7 @@ class Defaults(Case):
                                  [{"queue": "default"}])
 
     def test_what_says_no(self):
-        """Released clients always send priority 5, so that value overrides a default only if its
+        """The protocol counts priority 5 as absent, so that value overrides a default only if its
         bit in no_default is set."""
         self.set_defaults("--kind=k", "--max-attempts=5", "--priority=2", "--backoff=fixed:2s",
                           "--delay=1h")

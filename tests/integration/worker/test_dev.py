@@ -57,8 +57,6 @@ class Dev(UpCase):
         job = self.post_job(args={"snooze": "first\nretry: \x1b[2JTimeout\n"})
         self.wait_printed(dev,
                           rf" snoozed +work, attempt 1.*: retry: .{{0,5}}Timeout  {link}{job}$")
-        job = self.post_job(args={"snooze": "trace\nfailed with IOError: down\ncaused by EPIPE\n"})
-        self.wait_printed(dev, rf" snoozed +work, attempt 1.*: IOError: down  {link}{job}$")
         self.assertNotIn("\x1b", dev.out())
 
         for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes",

@@ -115,7 +115,7 @@ class Stall(Case):
         self.assertEqual(job["state"], "completed")
 
 
-class OlderWorker(Case):
+class WorkerWithoutStall(Case):
     settings = {"lease": "1m"}  # The raw workers here send no heartbeats.
 
     def test_people_are_told(self):

@@ -363,7 +363,7 @@ static void what_few_jobs_have_is_told(void **state)
         assert_int_equal(buf_append(&out, "", 1), 0);
         assert_non_null(
             strstr((char *)out.data,
-                   valid ? "},\"batch\":\"a/1\",\"after\":[\"b\",\"c\"],\"sch" : "},\"sch"));
+                   valid ? ":3,\"batch\":\"a/1\",\"after\":[\"b\",\"c\"],\"sch" : ":3,\"sch"));
     }
     run_leave();
     job_bundle_free(bundle);

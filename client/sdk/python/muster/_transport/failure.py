@@ -14,8 +14,8 @@ _HELD_CODES = _FORBIDDEN_CODES | {"parked_full", "shard_away", "unknown_field", 
 _OUTAGE_CODES = {"unreachable", "no_broker", "handshake", "disk_reserve", "disk_full"}
 # muster web gives these three without asking a broker.
 _BROKER_CODES = (REFUSED_CODES | _HELD_CODES) - {"invalid", "too_big", "denied"}
-# The broker is too old for what muster web has asked of it.
-_TOO_OLD_CODES = {"unknown_type", "unknown_field", "version", "malformed"}
+# The broker does not understand what muster web has asked of it.
+_PROTOCOL_CODES = {"unknown_type", "unknown_field", "version", "malformed"}
 _WRONG_TOKEN_OR_HOST = 401, 421
 _TRY_LATER = 408, 429
 _BAD_GATEWAY = 502  # some firewalls refuse a body with 500 or 501
@@ -40,8 +40,8 @@ class Failure(MusterError):
         self.is_outage = in_doubt or code in _OUTAGE_CODES
         self.is_from_proxy = code == "bad_answer"
         self.ends_outage = code in _BROKER_CODES
-        # A step's call retries without a time limit, so it must not wait for an upgrade.
-        self.is_worth_waiting = temporary and code not in _TOO_OLD_CODES
+        # A step's call retries without a time limit, so it must not wait out a protocol error.
+        self.is_worth_waiting = temporary and code not in _PROTOCOL_CODES
 
     def to_error(self) -> MusterError:
         """Returns the error that the application sees."""

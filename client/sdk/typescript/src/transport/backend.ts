@@ -4,7 +4,7 @@ import { invalidError } from "../errors.js";
 import type { BatchInfo, JobInfo } from "../info.js";
 import { decodeWithReaderOrFalse, type Reader } from "../json.js";
 import { checkName } from "../options.js";
-import { badAnswerFailure, type Failure, TOO_OLD_CODES } from "./failure.js";
+import { badAnswerFailure, type Failure, PROTOCOL_CODES } from "./failure.js";
 import { Call, type Request } from "./http.js";
 import { submitOverHttp } from "./submit.js";
 
@@ -47,7 +47,7 @@ function mayRetry({ error, temporary, inDoubt }: Failure, { once, run }: Request
   const wasSent = inDoubt || error.code !== "unreachable";
   if (once && wasSent) return false;
   if (run?.stopped) return false;
-  if (run && TOO_OLD_CODES.includes(error.code)) return false;
+  if (run && PROTOCOL_CODES.includes(error.code)) return false;
   return temporary;
 }
 

@@ -38,8 +38,8 @@ const HELD_CODES = [
 const OUTAGE_CODES = ["unreachable", "no_broker", "handshake", "disk_reserve", "disk_full"];
 /** `muster web` gives these without asking a broker. */
 const WEB_CODES = ["invalid", "too_big", "denied"];
-/** The codes of a broker that is too old for what `muster web` has asked of it. */
-export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
+/** The codes of a broker that does not understand what `muster web` has asked of it. */
+export const PROTOCOL_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 const WRONG_TOKEN_OR_HOST = [401, 421];
 const TRY_LATER = [408, 429];
 /** Some firewalls refuse a body with 500 or 501. */
@@ -65,7 +65,7 @@ export function endsOutage({ error: { code } }: Failure): boolean {
 /** A step's call retries without a time limit, so it must not wait for an upgrade. */
 export function isWorthWaiting(error: MusterError): boolean {
   const { code, temporary } = error;
-  if (temporary) return !TOO_OLD_CODES.includes(code);
+  if (temporary) return !PROTOCOL_CODES.includes(code);
   return code === "unreachable";
 }
 

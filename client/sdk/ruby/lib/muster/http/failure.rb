@@ -16,8 +16,8 @@ module Muster
       OUTAGE = %w[unreachable no_broker handshake disk_reserve disk_full].freeze
       # muster web gives these three without asking a broker.
       FROM_BROKER = (REFUSED + HELD - %w[invalid too_big denied]).freeze
-      # The broker is too old for what muster web has asked of it.
-      TOO_OLD = %w[unknown_type unknown_field version malformed].freeze
+      # The broker does not understand what muster web has asked of it.
+      PROTOCOL_CODES = %w[unknown_type unknown_field version malformed].freeze
       WRONG_TOKEN_OR_HOST = [401, 421].freeze
       TRY_LATER = [408, 429].freeze
       BAD_GATEWAY = 502 # some firewalls refuse a body with 500 or 501
@@ -66,8 +66,8 @@ module Muster
       # The error that the application sees.
       def to_error = Error.new(message, code:, worth_waiting: worth_waiting?)
 
-      # A step's call retries without a time limit, so it must not wait for an upgrade.
-      def worth_waiting? = temporary && !TOO_OLD.include?(code)
+      # A step's call retries without a time limit, so it must not wait out a protocol error.
+      def worth_waiting? = temporary && !PROTOCOL_CODES.include?(code)
 
       # Whether a spooled job waits while others pass it.
       def held? = @held
