@@ -7,28 +7,29 @@
 #include "proto/wire/option_fields.h"
 #include "proto/wire/wire.h"
 
-/* ---- SUBMIT ---- */
-
-/* Each job's args must be within the limit, and one msgpack value. */
-static int check_args(struct translation *r, const struct msg_submit *submit)
+/* Each job's part of the field must be within the limit, and one msgpack value. */
+static int check_values(struct translation *r, const char *field, struct slice lengths,
+                        struct slice values, bool may_be_empty)
 {
-    const uint8_t *at = submit->args.data;
+    const uint8_t *at = values.data;
     uint32_t max = r->translator->max_payload;
-    for (uint32_t i = 0; i < submit->count; i++) {
-        uint32_t len = slice_u32_at(submit->arg_lengths, i);
+    for (uint32_t i = 0; i < lengths.len / sizeof(uint32_t); i++) {
+        uint32_t len = slice_u32_at(lengths, i);
         if (len > max)
             return record_refusal(
                 r, MUSTER_ETOOBIG,
-                "args: job %u of the message is %u bytes; the limit is %u (max-payload)", i, len,
-                max);
-        if (wire_value_check(slice_of(at, len)))
+                "%s: job %u of the message is %u bytes; the limit is %u (max-payload)", field, i,
+                len, max);
+        if ((len || !may_be_empty) && wire_value_check(slice_of(at, len)))
             return record_refusal(r, MUSTER_EINVAL,
-                                  "args: job %u of the message is not exactly one msgpack value",
-                                  i);
+                                  "%s: job %u of the message is not exactly one msgpack value",
+                                  field, i);
         at += len;
     }
     return 0;
 }
+
+/* ---- SUBMIT ---- */
 
 static int check_keys(struct translation *r, const char *field, struct slice lengths,
                       struct slice keys)
@@ -173,7 +174,7 @@ int take_submit(struct translation *r)
         error = take_flow(r, submit);
     if (!error)
         error = check_keys(r, "keys", submit->key_lengths, submit->keys);
-    return error ? error : check_args(r, submit);
+    return error ? error : check_values(r, "args", submit->arg_lengths, submit->args, false);
 }
 
 /* ---- RESULTS ---- */
@@ -213,26 +214,6 @@ static int take_details(struct translation *r, const struct msg_results *results
     return 0;
 }
 
-static int check_results(struct translation *r, const struct msg_results *results)
-{
-    const uint8_t *at = results->results.data;
-    uint32_t max = r->translator->max_payload;
-    for (uint32_t i = 0; i < results->count; i++) {
-        uint32_t len = slice_u32_at(results->result_lengths, i);
-        if (len > max)
-            return record_refusal(
-                r, MUSTER_ETOOBIG,
-                "results: the result of job %u is %u bytes; the limit is %u (max-payload)", i, len,
-                max);
-        if (len && wire_value_check(slice_of(at, len)))
-            return record_refusal(r, MUSTER_EINVAL,
-                                  "results: the result of job %u is not exactly one msgpack value",
-                                  i);
-        at += len;
-    }
-    return 0;
-}
-
 int take_results(struct translation *r)
 {
     const struct msg_results *results = &r->msg->results;
@@ -249,7 +230,7 @@ int take_results(struct translation *r)
     event->results.details = NULL;
     event->results.run_us = results->run_us;
     event->results.frame = r->frame;
-    int error = results->result_lengths.len ? check_results(r, results) : 0;
+    int error = check_values(r, "results", results->result_lengths, results->results, true);
     if (!error && results->detail_lengths.len)
         error = take_details(r, results);
     return error;

@@ -407,7 +407,7 @@ static void results_have_limits(void **state)
     m.results.result_lengths = lengths(2, 1);
     m.results.results = slice_str("\x80\xC1");
     expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL,
-                   "the result of job 1 is not exactly one msgpack value");
+                   "results: job 1 of the message is not exactly one msgpack value");
 }
 
 static void questions_are_checked(void **state)
