@@ -98,20 +98,6 @@ static void print_error(const json_t *event, const json_t *error)
     print_truncated_reason(*message ? message : json_text(event, "code"));
 }
 
-/* A snooze has no message, but the last line of its log often gives the reason. */
-static void print_snooze_reason(const json_t *attempt)
-{
-    const char *log = json_text(attempt, "log");
-    size_t end = strlen(log);
-    while (end && log[end - 1] == '\n')
-        end--;
-    const char *newline = memrchr(log, '\n', end), *start = newline ? newline + 1 : log;
-    char *line = end ? strndup(start, strcspn(start, "\n")) : NULL;
-    if (line)
-        print_truncated_reason(line);
-    free(line);
-}
-
 /* If the job waits for one of its steps, prints that and returns true. The time of its next run is
  * left out, since a signal may come sooner. */
 static bool print_if_waiting_for_step(const struct display *d, const json_t *job)
@@ -152,8 +138,6 @@ static void print_job_event(const struct display *d, const char *word, const jso
                            time_field_ms(job, "run_at"));
     if (failed || parked || strcmp(json_text(event, "code"), "discarded") == 0)
         print_error(event, failed ? attempt : json_object_get(job, "error"));
-    if (snoozed)
-        print_snooze_reason(attempt);
     print_job_link(d, slice_str(json_text(event, "id")));
 }
 

@@ -336,7 +336,7 @@ static bool is_inherited(struct slice job, struct slice set_by, enum job_option 
         return field_text(job, row->key).len || field_bool(job, row->key, false);
     if (!row->defaults.bit || !field_value(job, row->key).len)
         return false;
-    return !set_by.len || slice_is(field_text(set_by, row->key), "submit");
+    return slice_is(field_text(set_by, row->key), "submit");
 }
 
 /* Writes the job as a line for `muster submit --file`, without defaults. */

@@ -54,9 +54,8 @@ class Dev(UpCase):
         self.wait_printed(dev, rf" parked +work, attempt 2: no .{{0,5}}luck  {link}{job}$")
         self.assertRegex(dev.out(), r" failed +work, attempt 1.*luck")
         self.assertEqual((dev.out() + dev.log()).count("luck"), 2)
-        job = self.post_job(args={"snooze": "first\nretry: \x1b[2JTimeout\n"})
-        self.wait_printed(dev,
-                          rf" snoozed +work, attempt 1.*: retry: .{{0,5}}Timeout  {link}{job}$")
+        job = self.post_job(args={"snooze": "later"})
+        self.wait_printed(dev, rf" snoozed +work, attempt 1.*  {link}{job}$")
         self.assertNotIn("\x1b", dev.out())
 
         for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes",
@@ -93,14 +92,14 @@ class Dev(UpCase):
         self.start("dev", *ANY_PORT, *COMMAND)
         self.assertEqual(self.wait_job_state(job, "completed")["failures"], 0)
 
-    def test_a_snooze_keeps_its_reason_when_the_job_completes_at_once(self):
+    def test_a_failure_keeps_its_reason_when_the_next_attempt_ends_at_once(self):
         self.save_file("app.py", APP % 1)
         dev = self.start("dev", *ANY_PORT, *COMMAND)
         self.wait_printed(dev, "application 1 starts")
         for _ in range(100):
-            self.post_job(args={"snooze": "not yet"})
-        self.wait_printed(dev, r" snoozed .*id=\w+$", 100)
-        self.assertEqual(dev.out().count(": not yet "), 100)
+            self.post_job(args={"error": "not yet"}, max_attempts=2, backoff="fixed:1ms")
+        self.wait_printed(dev, r" parked .*id=\w+$", 100)
+        self.assertEqual(len(re.findall(r" failed .*: not yet ", dev.out())), 100)
 
     def test_files_that_the_application_has_loaded(self):
         self.save_file("app/app.py", LISTS_ITS_FILES + APP % 1)

@@ -62,7 +62,7 @@ export function endsOutage({ error: { code } }: Failure): boolean {
   return REFUSED_CODES.includes(code) || HELD_CODES.includes(code);
 }
 
-/** A step's call retries without a time limit, so it must not wait for an upgrade. */
+/** A step's call retries without a time limit, so it must not wait out a protocol error. */
 export function isWorthWaiting(error: MusterError): boolean {
   const { code, temporary } = error;
   if (temporary) return !PROTOCOL_CODES.includes(code);
