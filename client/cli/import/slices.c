@@ -7,6 +7,7 @@
 #include "client/cli/import/import.h"
 #include "proto/base/map.h"
 #include "proto/base/os/clock.h"
+#include "proto/base/text/utf8.h"
 #include "proto/wire/wire.h"
 
 #define ROWS_DEFAULT       1000
@@ -143,6 +144,9 @@ static int write_rejected_row_or_fail(struct slicer *s, const struct row *row)
     if (s->im->rejected < allowed)
         return import_record_rejected_row(s->im, row->line, slice_str(s->reader.in.why), row->text);
     (void)snprintf(line, sizeof line, "line %" PRIu64 ": ", row->line);
+    /* After a wrong encoding, the rows that were not set aside would be imported twice. */
+    if (!allowed && !utf8_is_text(row->text))
+        return report_input_error(s, line, ". Nothing was submitted");
     (void)snprintf(rest, sizeof rest,
                    allowed ? ". Nothing was submitted, because the number of bad rows exceeds "
                              "--max-rejected %" PRIu64

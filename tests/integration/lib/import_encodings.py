@@ -63,7 +63,7 @@ class Encodings(unittest.TestCase):
                 done = self.run_import(f"Ada\n{text}\n".encode(name))
                 self.assertEqual((done.returncode, done.stdout), (1, ""))
                 self.assertRegex(done.stderr, "line 2: not valid UTF-8.*as UTF-8.*--encoding")
-                self.assertNotRegex(done.stderr, r"WINDOWS-|CP\d|GB\d")
+                self.assertNotRegex(done.stderr, r"WINDOWS-|CP\d|GB\d|--max-rejected")
 
     def test_a_name_without_byte_order_is_little_endian(self) -> None:
         self.assertEqual(self.read_rows("中".encode("UTF-16LE"), "--encoding=utf_16"), ["中"])
