@@ -85,6 +85,12 @@ static int oldest_parked(struct store *s, uint64_t *ret_at_ms, uint64_t *ret_id)
     return error && error != MUSTER_ENOTFOUND ? store_failed(s, error) : error;
 }
 
+static bool exceeds_parked_age(const struct store *s, uint64_t parked_at_ms)
+{
+    uint64_t age_ms = s->options.parked_age_ms;
+    return age_ms && ages_count(s) && parked_at_ms < ago(s, age_ms);
+}
+
 static int trim_parked(struct store *s)
 {
     s->parked_full = false;
@@ -96,8 +102,7 @@ static int trim_parked(struct store *s)
         bool over = s->parked_bytes > s->options.parked_bytes;
         bool young = at_ms >= ago(s, PARKED_YOUNG);
         s->parked_full = over && young;
-        bool old = ages_count(s) && at_ms < ago(s, s->options.parked_age_ms);
-        if (!old && (!over || young))
+        if (!exceeds_parked_age(s, at_ms) && (!over || young))
             return 0;
         error = trim_job(s, at_ms, id);
         if (error)

@@ -14,7 +14,7 @@ struct store_options {
     uint64_t retain_args; /* per job; larger args are deleted when it ends */
     /* Then jobs with retain_for keep all args, and others none while history_turns_over(). */
     bool retain_args_is_default;
-    uint64_t parked_age_ms;
+    uint64_t parked_age_ms;     /* 0: no limit */
     uint64_t parked_bytes;      /* 0: a quarter of the filesystem */
     uint64_t disk_reserve;      /* bytes kept free for completions */
     uint64_t key_age_ms;        /* how long idempotency keys and client sessions are kept */
@@ -30,7 +30,6 @@ struct store_options {
     ((struct store_options){.retain_age_ms = 7ull * 86400000,                                      \
                             .retain_jobs = 100000,                                                 \
                             .retain_bytes = 256u << 20,                                            \
-                            .parked_age_ms = 180ull * 86400000,                                    \
                             .disk_reserve = 64u << 20,                                             \
                             .key_age_ms = 86400000})
 

@@ -202,7 +202,7 @@ MUSTER_API int muster_run_complete(muster_run_t *run, const void *result, size_t
  * for people. Longer ones are cut, and NULL is empty. */
 MUSTER_API int muster_run_fail(muster_run_t *run, const char *code, const char *message,
                                uint64_t retry_after_ms);
-/* Failed for good: parked for somebody to retry or delete, by default for 180 days. */
+/* Failed for good: parked for somebody to retry or delete. */
 MUSTER_API int muster_run_park(muster_run_t *run, const char *code, const char *message);
 /* No longer wanted: ends as cancelled, with the code "discarded". */
 MUSTER_API int muster_run_discard(muster_run_t *run);

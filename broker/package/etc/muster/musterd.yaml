@@ -57,7 +57,8 @@
 # Keep the args of finished jobs up to this size (0 keeps none). Unless you set this, args are dropped
 # whenever throughput is so high that finished jobs are kept for less than a minute.
 #retain-args: 4KiB
-# Retention limits for parked jobs. parked-bytes defaults to a quarter of the filesystem.
+# Retention limits for parked jobs. By default, their age is not limited, and parked-bytes is a quarter
+# of the filesystem.
 #parked-age: 180d
 #parked-bytes: 4GiB
 

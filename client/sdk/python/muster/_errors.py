@@ -80,7 +80,7 @@ class StepError(MusterError):
 
 
 class Park(Exception):
-    """Retrying cannot help: the job is parked, by default for 180 days."""
+    """Retrying cannot help: the job is parked for somebody to retry or delete."""
 
     def __init__(self, message: str, code: str = "parked") -> None:
         super().__init__(message)

@@ -107,7 +107,7 @@ export class StepError extends MusterError {
 }
 brandErrorClass(StepError, "StepError");
 
-/** Throw this if retrying cannot help: the job is parked, by default for 180 days. */
+/** Throw this if retrying cannot help: the job is parked for somebody to retry or delete. */
 export class Park extends Error {
   readonly code: string;
 

@@ -67,6 +67,7 @@ static int up(void **state, bool lmdb, const char *address)
     fx->id = START_MS << 14;
     fx->wall_ms = START_MS;
     fx->options = STORE_OPTIONS_DEFAULT;
+    fx->options.parked_age_ms = 180ull * 86400000; /* so that tests can let parked jobs age */
     fx->options.retain_age_ms = 3600000; /* so that tests see finished jobs go */
     fx->options.now_ms = START_MS;
     fx->options.disk_reserve = 1u << 20;

@@ -68,6 +68,21 @@ static void parked_jobs_go_by_age(void **state)
     assert_int_equal(fx_rows(fx, TABLE_PARKED_AT), 1);
 }
 
+static void parked_jobs_have_no_age_limit_by_default(void **state)
+{
+    struct fixture *fx = *state;
+    fx->options.parked_age_ms = STORE_OPTIONS_DEFAULT.parked_age_ms;
+    fx_reopen(fx);
+    fx_lane(fx, 1, "default", "mail");
+    park(fx, 1, "a");
+    later(fx, 4000 * DAY_MS);
+    assert_int_equal(fx_counters(fx, "default").parked, 1);
+    fx->options.parked_bytes = 1;
+    fx_reopen(fx);
+    touch(fx);
+    assert_int_equal(fx_counters(fx, "default").trimmed, 1);
+}
+
 static void parked_jobs_go_by_bytes_but_never_young(void **state)
 {
     struct fixture *fx = *state;
@@ -261,6 +276,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOTH(parked_jobs_go_by_age),
+        BOTH(parked_jobs_have_no_age_limit_by_default),
         BOTH(parked_jobs_go_by_bytes_but_never_young),
         BOTH(keys_live_as_long_as_their_job_and_a_day),
         BOTH(keys_are_swept_in_slices),

@@ -98,7 +98,7 @@ module Muster
     def answer = { discard: true }
   end
 
-  # Retrying cannot help: the job is parked, by default for 180 days.
+  # Retrying cannot help: the job is parked for somebody to retry or delete.
   class Park < Outcome
     attr_reader :code
 

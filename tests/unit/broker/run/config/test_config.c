@@ -70,7 +70,7 @@ static void defaults_are_those_of_the_table(void **state)
     assert_false(config.retain_args_given);
     assert_int_equal(config.retain_jobs, 100000);
     assert_int_equal(config.retain_bytes, 256u << 20);
-    assert_int_equal(config.parked_age, 180ull * 86400000);
+    assert_int_equal(config.parked_age, 0);
     assert_int_equal(config.parked_bytes, 0);
     assert_int_equal(config.disk_reserve, 64u << 20);
     assert_int_equal(config.log_format, LOG_AS_TEXT);
