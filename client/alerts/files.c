@@ -95,7 +95,7 @@ int state_lock_and_load(struct alerts *a, uint64_t now_ms, char *why, size_t why
             "without --data, events that occur while this program is down will not be reported");
         return 0;
     }
-    if (mkdir(data, 0700) == 0 || errno == EEXIST)
+    if (file_make_data_directory(data) == 0 || errno == EEXIST)
         a->lock_fd = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (a->lock_fd < 0 || access(data, W_OK) || flock(a->lock_fd, LOCK_EX | LOCK_NB)) {
         (void)snprintf(why, why_size, "cannot use the directory %s: %s", data,

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/base/os/file.h"
 
 #define PIECE_BYTES (1u << 20)
 
@@ -93,7 +94,7 @@ int folder_find_data(const char *directory, char *why, size_t why_size)
 }
 
 /* Fails if the folder has any entry except `besides`. The root of a filesystem may have
- * lost+found. */
+ * lost+found, and a data directory its GITIGNORE_FILE. */
 static int check_empty(const char *directory, const char *besides, char *why, size_t why_size)
 {
     DIR *d = opendir(directory);
@@ -102,7 +103,8 @@ static int check_empty(const char *directory, const char *besides, char *why, si
     int error = 0;
     for (struct dirent *e; !error && (errno = 0, e = readdir(d)) != NULL;) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
-            strcmp(e->d_name, "lost+found") == 0 || (besides && strcmp(e->d_name, besides) == 0))
+            strcmp(e->d_name, "lost+found") == 0 || strcmp(e->d_name, GITIGNORE_FILE) == 0 ||
+            (besides && strcmp(e->d_name, besides) == 0))
             continue;
         bool unready = strstr(e->d_name, ".unfinished") ||
                        (strcmp(e->d_name, BACKUP_FILE) == 0 &&
@@ -129,8 +131,9 @@ int folder_create(const char *directory, char *why, size_t why_size)
         char at = *p;
         if (at != '/' && at != '\0')
             continue;
+        bool last = p[strspn(p, "/")] == '\0';
         *p = '\0';
-        if (mkdir(path, 0700) != 0 && errno != EEXIST)
+        if ((last ? file_make_data_directory(path) : mkdir(path, 0700)) != 0 && errno != EEXIST)
             error = file_failed(why, why_size, "create the directory", path);
         *p = at;
         if (at == '\0')
@@ -303,5 +306,6 @@ void folder_remove_data(const char *directory)
     file_remove(directory, DATA_NEW);
     file_remove(directory, LMDB_LOCK_FILE);
     file_remove(directory, LOCK_FILE);
+    file_remove(directory, GITIGNORE_FILE);
     (void)rmdir(directory);
 }

@@ -50,10 +50,11 @@ int file_find(const char *directory, const char *name, char *why, size_t why_siz
 /* The same for the data file; an empty one, or a link to nothing, is not found. */
 int folder_find_data(const char *directory, char *why, size_t why_size) MUSTER_MUSTCHECK;
 
-/* Like mkdir -p; new directories get mode 0700. */
+/* Like file_make_data_directory(), but also creates the parents, and accepts an existing one. */
 int folder_create(const char *directory, char *why, size_t why_size) MUSTER_MUSTCHECK;
-/* Provides an empty folder. An existing one may only contain lost+found and the file `besides` (or
- * NULL). A missing one is created (0700) if its parent exists; then *ret_made is true. */
+/* Provides an empty folder. An existing one may only contain lost+found, .gitignore and the file
+ * `besides` (or NULL). A missing one is created (0700) if its parent exists; then *ret_made is
+ * true. */
 int folder_for_new(const char *directory, const char *besides, bool *ret_made, char *why,
                    size_t why_size) MUSTER_MUSTCHECK;
 

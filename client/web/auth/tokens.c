@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/os/file.h"
 #include "proto/base/text/words.h"
 #include "proto/conn/curve.h"
 #include "proto/settings/access_file.h"
@@ -223,7 +224,7 @@ static void load_or_save_secret(const char *dir, uint8_t secret[TOKEN_HASH_BYTES
 {
     char path[PATH_MAX];
     uint8_t kept[TOKEN_HASH_BYTES];
-    (void)mkdir(dir, 0700);
+    (void)!file_make_data_directory(dir);
     (void)snprintf(path, sizeof path, "%s/" SECRET_FILE, dir);
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)

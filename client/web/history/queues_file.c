@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/base/os/file.h"
 #include "proto/base/os/log_line.h"
 
 #define VERSION 1
@@ -104,7 +105,7 @@ void queue_history_file_init(struct queue_history_file *f, const char *dir, cons
     *f = (struct queue_history_file){.fd = -1};
     if (!dir || asprintf(&f->path, "%s/%s", dir, name) < 0)
         f->path = NULL;
-    else if (mkdir(dir, 0700) && errno != EEXIST)
+    else if (file_make_data_directory(dir) && errno != EEXIST)
         continue_without_file(f, strerror(errno));
 }
 

@@ -45,6 +45,27 @@ int file_read(const char *path, struct buf *out)
     return error;
 }
 
+/* A disk that refuses this file refuses the data too, and that is the error to report. */
+static void hide_from_git(const char *directory)
+{
+    static const char everything[] = "*\n";
+    char path[PATH_MAX + sizeof "/" GITIGNORE_FILE];
+    (void)snprintf(path, sizeof path, "%s/" GITIGNORE_FILE, directory);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    if (fd < 0)
+        return;
+    (void)!write(fd, everything, strlen(everything));
+    (void)close(fd);
+}
+
+int file_make_data_directory(const char *path)
+{
+    if (mkdir(path, 0700))
+        return -1;
+    hide_from_git(path);
+    return 0;
+}
+
 bool file_beside_program(const char *name, char ret[PATH_MAX])
 {
     size_t name_size = strlen(name) + 1;

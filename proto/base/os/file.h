@@ -7,6 +7,8 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
+#define GITIGNORE_FILE ".gitignore"
+
 /* Appends all that is still to be read from `fd`. 0; MUSTER_EIO: errno says why; MUSTER_ETOOBIG:
  * more than fits into out->max; MUSTER_ENOMEM. */
 int file_read_all(int fd, struct buf *out) MUSTER_MUSTCHECK;
@@ -15,6 +17,9 @@ int file_read(const char *path, struct buf *out) MUSTER_MUSTCHECK;
 /* Writes PATH.new and renames it, so that readers see the old content or the new. `durable` syncs
  * the content, but not the rename. Returns false, with errno set, if it fails. */
 bool file_replace(const char *path, const struct buf *content, bool durable) MUSTER_MUSTCHECK;
+/* Like mkdir() with mode 0700. A new directory gets a GITIGNORE_FILE, so that nobody commits jobs
+ * or tokens by accident. An existing one gets none, since it may hold the user's own files. */
+int file_make_data_directory(const char *path) MUSTER_MUSTCHECK;
 /* Makes a path from the running program's folder and `name`. Returns false if the folder is unknown
  * or the path too long. */
 bool file_beside_program(const char *name, char ret[PATH_MAX]) MUSTER_MUSTCHECK;

@@ -250,7 +250,7 @@ class Compact(DataDirectory):
         self.assertEqual(self.compact(), 0)
         self.assertLess(file.stat().st_size, min(before, 1 << 20))
         self.assertEqual(sorted(path.name for path in self.cluster.data.iterdir()),
-                         ["data.mdb", "lock", "lock.mdb"])
+                         [".gitignore", "data.mdb", "lock", "lock.mdb"])
         self.assertEqual(self.musterd("--verify", "--data", self.cluster.data)[0], 0)
         self.cluster.start_broker()
         self.assertEqual(self.json("show", kept)["state"], "ready")

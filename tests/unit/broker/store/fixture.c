@@ -68,7 +68,7 @@ static int up(void **state, bool lmdb, const char *address)
     fx->wall_ms = START_MS;
     fx->options = STORE_OPTIONS_DEFAULT;
     fx->options.parked_age_ms = 180ull * 86400000; /* so that tests can let parked jobs age */
-    fx->options.retain_age_ms = 3600000; /* so that tests see finished jobs go */
+    fx->options.retain_age_ms = 3600000;           /* so that tests see finished jobs go */
     fx->options.now_ms = START_MS;
     fx->options.disk_reserve = 1u << 20;
     if (lmdb) {
@@ -105,7 +105,7 @@ static void remove_directory(const char *path)
     for (struct dirent *e; dir && (e = readdir(dir)) != NULL;) {
         char folder[512];
         snprintf(folder, sizeof(folder), "%s/%s", path, e->d_name);
-        if (e->d_name[0] != '.' && unlinkat(dirfd(dir), e->d_name, 0) != 0)
+        if (unlinkat(dirfd(dir), e->d_name, 0) != 0 && e->d_name[0] != '.')
             remove_directory(folder);
     }
     if (dir)

@@ -38,8 +38,7 @@ static void remove_folder(const char *path)
     for (struct dirent *e; d && (e = readdir(d)) != NULL;) {
         char name[400];
         snprintf(name, sizeof(name), "%s/%s", path, e->d_name);
-        if (e->d_name[0] != '.')
-            (void)unlink(name);
+        (void)unlink(name); /* fails for "." and ".." */
     }
     if (d)
         closedir(d);

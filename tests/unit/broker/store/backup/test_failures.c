@@ -119,7 +119,8 @@ static int open_and_close_store(struct fixture *fx)
 static void check_and_remove_copy(struct fixture *fx, int error)
 {
     (void)fx;
-    file_remove(target, LOCK_FILE); /* a leftover lock file is harmless */
+    file_remove(target, LOCK_FILE); /* The next try accepts these two leftovers. */
+    file_remove(target, ".gitignore");
     if (error)
         assert_true(rmdir(target) == 0 || errno == ENOENT);
     else
