@@ -107,3 +107,35 @@ bool file_replace(const char *path, const struct buf *content, bool durable)
                    fflush(file) == 0 && (!durable || fdatasync(fileno(file)) == 0);
     return fclose(file) == 0 && written && rename(fresh, path) == 0;
 }
+
+bool file_read_line(const char *path, char *ret, size_t ret_size)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return false;
+    ssize_t len = read(fd, ret, ret_size - 1);
+    int reason = errno;
+    (void)close(fd);
+    errno = reason;
+    if (len > 0 && ret[len - 1] == '\n')
+        len--;
+    if (len >= 0)
+        ret[len] = '\0';
+    return len >= 0;
+}
+
+bool file_replace_with_line(const char *path, const char *line)
+{
+    struct buf content;
+    buf_init(&content, SIZE_MAX / 2);
+    (void)buf_printf(&content, "%s\n", line);
+    bool replaced = file_replace(path, &content, true);
+    buf_fini(&content);
+    return replaced;
+}
+
+bool file_is_same(const char *path, const char *other)
+{
+    struct stat a, b;
+    return !stat(path, &a) && !stat(other, &b) && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}

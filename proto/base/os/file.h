@@ -17,6 +17,12 @@ int file_read(const char *path, struct buf *out) MUSTER_MUSTCHECK;
 /* Writes PATH.new and renames it, so that readers see the old content or the new. `durable` syncs
  * the content, but not the rename. Returns false, with errno set, if it fails. */
 bool file_replace(const char *path, const struct buf *content, bool durable) MUSTER_MUSTCHECK;
+/* These are for a file that holds one value. They return false, with errno set, if they fail. The
+ * value is read without the final newline, and is cut to fit. It is written durably. */
+bool file_read_line(const char *path, char *ret, size_t ret_size) MUSTER_MUSTCHECK;
+bool file_replace_with_line(const char *path, const char *line) MUSTER_MUSTCHECK;
+/* Whether both paths exist, and lead to the same file or directory. */
+bool file_is_same(const char *path, const char *other);
 /* Like mkdir() with mode 0700. A new directory gets a GITIGNORE_FILE, so that nobody commits jobs
  * or tokens by accident. An existing one gets none, since it may hold the user's own files. */
 int file_make_data_directory(const char *path) MUSTER_MUSTCHECK;
