@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -105,4 +106,23 @@ void config_file_client_keys(const struct config_file *c, const struct cli *cli,
     *ret_server_key = cli->server_key ? cli->server_key
                                       : config_file_env_or_value(c, SECTION_WEB, "server-key",
                                                                  "MUSTER_SERVER_KEY");
+}
+
+bool config_file_key_variable_is_for_clients(const struct cli *cli)
+{
+    const char *variable = getenv("MUSTER_KEY");
+    return variable && (!cli->key || strcmp(cli->key, variable) == 0);
+}
+
+void config_file_worker_keys(const struct config_file *c, const struct cli *cli,
+                             const char **ret_key, const char **ret_server_key)
+{
+    const char *variable = config_file_key_variable_is_for_clients(cli) ? NULL : "MUSTER_KEY";
+    const char *clients_key, *clients_server_key;
+    config_file_client_keys(c, cli, &clients_key, &clients_server_key);
+    *ret_key = config_file_env_or_value(c, SECTION_WORKER, "key", variable);
+    *ret_server_key =
+        config_file_env_or_value(c, SECTION_WORKER, "server-key", "MUSTER_SERVER_KEY");
+    if (*ret_key && !*ret_server_key)
+        *ret_server_key = clients_server_key;
 }

@@ -32,5 +32,10 @@ const char *config_file_web_public_url(const struct config_file *c);
 /* Sets the keys of the parts that are clients: the command's own, or else web's. */
 void config_file_client_keys(const struct config_file *c, const struct cli *cli,
                              const char **ret_key, const char **ret_server_key);
+/* Whether MUSTER_KEY holds that key. It has the admin role, so the worker must not inherit it. */
+bool config_file_key_variable_is_for_clients(const struct cli *cli);
+/* Sets the worker's keys: its own, and the clients' server key unless it has one. */
+void config_file_worker_keys(const struct config_file *c, const struct cli *cli,
+                             const char **ret_key, const char **ret_server_key);
 
 #endif

@@ -108,11 +108,23 @@ static void build_web_args(struct words *w, const struct up *up)
         add_option(w, "tokens", data_dir_tokens_path(up, path));
 }
 
+/* MUSTER_KEY would override the worker's own key, and give the handlers the admin role. */
+static void give_worker_its_keys(const struct up *up)
+{
+    const char *key, *server_key;
+    config_file_worker_keys(&up->config, up->cli, &key, &server_key);
+    if (config_file_key_variable_is_for_clients(up->cli))
+        (void)unsetenv("MUSTER_KEY");
+    if (server_key && !is_configured(up, SECTION_WORKER, "server-key", "MUSTER_SERVER_KEY"))
+        (void)setenv("MUSTER_SERVER_KEY", server_key, 1);
+}
+
 static void build_worker_args_and_env(struct words *w, const struct up *up)
 {
     const struct up_options *o = up->options;
     add_program_and_config(w, up, "muster-worker", SECTION_WORKER);
     add_option(w, "broker", *up->endpoints[SOCKET_BACKEND] ? up->endpoints[SOCKET_BACKEND] : NULL);
+    give_worker_its_keys(up);
     add_option(w, "app", up->app);
     add_option(w, "app-listen", *up->channel ? up->channel : o->app_listen);
     add_option(w, "slots", o->slots);

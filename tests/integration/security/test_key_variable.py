@@ -1,5 +1,6 @@
 """MUSTER_KEY may hold the key itself, which must appear in no output and on no command line."""
 import base64
+import json
 
 from lib.keys import Keys
 from lib.main import main
@@ -73,6 +74,24 @@ class KeyVariable(UpCase):
         self.assertIn(" scheduler ", visible)
         for key in self.key, worker_key:
             self.assertNotIn(key.secret[:12], visible)
+
+    def test_muster_up_runs_its_own_worker_whose_handlers_lack_the_admin_key(self):
+        worker, admin = self.keys.add("worker", "worker"), self.keys.admin
+        handlers = {"exec": {"work": 'echo "${MUSTER_KEY:-none}"'}}
+        own = {"worker": {**handlers, "key": str(worker.path)}}
+        web = {"web": {"key": str(admin.path), "server-key": admin.server}}
+        for settings, options, variables, inherited in (
+                (own, (), admin.environment(), "none"),
+                (own, (), {**admin.environment(), "MUSTER_KEY": line_of(admin)}, "none"),
+                ({**own, **web}, (), {"MUSTER_KEY": "", "MUSTER_SERVER_KEY": ""}, "none"),
+                ({"worker": handlers}, ("--key", admin.path), worker.environment(),
+                 str(worker.path))):
+            self.save_file("muster.yaml", json.dumps(settings))
+            up = self.start("up", *ANY_PORT, *options, environment={
+                "MUSTERD_KEY": str(self.keys.broker.path), "MUSTERD_KEYS": str(self.keys.file),
+                **variables})
+            self.assertEqual(self.run_for_result(), inherited)
+            self.assertEqual(up.stop(), 0)
 
 
 if __name__ == "__main__":

@@ -130,6 +130,25 @@ class Together(CheckCase):
         settings = {"broker": broker, "web": {**web, "server-key": "broker.pub"}}
         self.assertFalse(self.compare_up(settings, "--data=data", *ANY_PORT))
 
+    def test_keys_of_the_worker(self):
+        self.paste("muster keygen broker --role broker >broker.pub && muster keygen web --role "
+                   "admin >keys && muster keygen other --role broker >other.pub && "
+                   "muster keygen unlisted --role worker")
+
+        def compare(**worker):
+            return self.compare_up({"worker": {"exec": {"a": "true"}, **worker}}, "--data=data",
+                                   *ANY_PORT)
+        self.assertIn("the broker has none",
+                      compare(**{"key": "unlisted.key", "server-key": "broker.pub"}))
+        self.cluster.environment.update(MUSTERD_KEY="broker.key", MUSTERD_KEYS="keys",
+                                        MUSTER_KEY="web.key", MUSTER_SERVER_KEY="broker.pub")
+        self.assertIn("lacks the `worker` role", compare(key="web.key"))
+        self.assertIn("not in the broker's keys file", compare(key="unlisted.key"))
+        self.paste(re.search("`(muster keygen .*) KEYS_FILE`", compare())[1] + " keys")
+        self.assertFalse(compare(key="worker.key"))
+        self.cluster.environment["MUSTER_KEY"] = "worker.key"
+        self.assertIn("own key has the `worker` role", compare(key="worker.key"))
+
     def test_a_backup_as_the_data_directory(self):
         self.cluster.start_broker()
         self.muster("backup", self.folder / "backup")
