@@ -166,6 +166,11 @@ struct op {
             const struct defaults *row; /* in the arena; without defaults, the row is deleted */
         } defaults;
         struct {
+            bool of_limits;           /* otherwise of the defaults */
+            struct slice replacement; /* empty: only read */
+            struct slice record;      /* out */
+        } applied;
+        struct {
             struct limit_row row; /* if it says nothing, it is deleted */
         } limit;
         struct {

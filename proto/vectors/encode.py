@@ -164,6 +164,7 @@ STEP 58 1:id:NUM 2:run:NUM 3:queues:STRS 4:name:STR 5:value:BIN 6:code:STR 7:mes
     9:state:NUM 10:timeout_ms:NUM 11:took_ms:NUM 12:signals:STR
 SIGNAL 59 1:id:NUM 2:origin:STR 3:queues:STRS 4:name:STR 5:value:BIN 6:code:STR 7:message:STR
 QUEUE_DELETE 60 1:queue:STR 2:dry_run:NUM
+APPLIED 61 1:section:NUM 2:record:BIN
 """
 
 

@@ -296,6 +296,8 @@ def make_client():
     good("handover", "HANDOVER", 56)
     good("delete a queue", "QUEUE_DELETE", 72, queue="mail")
     good("ask whether a queue can be deleted", "QUEUE_DELETE", 73, queue="mail", dry_run=1)
+    good("ask which defaults were applied", "APPLIED", 74, section=0)
+    good("record the applied limits", "APPLIED", 75, section=1, record=b"{}")
     good("a limit", "LIMIT_SET", 57, queue="a", concurrency=2, rate_count=5, rate_period_ms=1000)
     good("a group is held", "LIMIT_SET", 58, queue="sync", group_key="acme", hold_ms=30000)
     good("a queue is bounded", "LIMIT_SET", 63, queue="mail", max_waiting=100000)
