@@ -30,7 +30,9 @@ struct cli {
     const char *broker, *key, *server_key;
     bool broker_typed;        /* `broker` comes from --broker */
     const char *broker_of_up; /* of the only `muster up` here; "": it stands by; NULL: none */
-    bool secured;             /* keys are used; known after cli_open() or cli_curve() */
+    /* the project whose `muster dev` has stopped, if `broker` is not that project's; or NULL */
+    const char *stopped_project;
+    bool secured; /* keys are used; known after cli_open() or cli_curve() */
     bool json, no_color, version, help;
     struct option_number timeout;
     bool terminal; /* stdout is one */
@@ -77,6 +79,8 @@ enum cli_exit cli_exit_of(int error);
 
 /* Reads the keys for this run, if cli->secured is true afterwards. Returns 0 or the exit status. */
 int cli_curve(struct cli *cli, struct curve_client *ret);
+/* Refuses to leave cli->stopped_project. Returns 0, or the exit status after printing the error. */
+int cli_check_project(const struct cli *cli);
 /* Opens cli->client. Returns 0, or the exit status after printing the error. */
 int cli_open(struct cli *cli);
 /* The same for a command that concerns one broker: if there are several, refuses. */

@@ -7,13 +7,29 @@
 #include "client/cli/program_exec.h"
 #include "proto/base/text/text.h"
 
-/* Whether the words may have --config, which can be shortened. */
+/* `starts` ends with NULL. */
+static bool any_word_starts_with(char **args, int count, const char *const *starts)
+{
+    for (; *starts; starts++)
+        for (int i = 0; i < count; i++)
+            if (strncmp(args[i], *starts, strlen(*starts)) == 0)
+                return true;
+    return false;
+}
+
 static bool may_name_config_file(char **args, int count)
 {
-    for (int i = 0; i < count; i++)
-        if (strncmp(args[i], "-c", 2) == 0 || strncmp(args[i], "--c", 3) == 0)
-            return true;
-    return false;
+    return any_word_starts_with(args, count, (const char *const[]){"-c", "--config", NULL});
+}
+
+/* Whether the program will connect to the broker that this command has chosen. */
+static bool uses_chosen_broker(char **args, int count)
+{
+    static const char *const options[] = {"-b", "--broker",  "-h",      "--help",
+                                          "-V", "--version", "--only-", NULL};
+    bool checks = count && strcmp(args[0], "check") == 0;
+    return !checks && !may_name_config_file(args, count) &&
+           !any_word_starts_with(args, count, options);
 }
 
 /* Global options that were typed before the command's name are passed on. The program reads the
@@ -27,6 +43,9 @@ static int exec_with_global_options(struct cli *cli, const char *program, char *
                                      {"--server-key", cli->server_key},
                                      {"--timeout", cli->timeout.given ? timeout : NULL}};
     const size_t pairs = sizeof before / sizeof before[0];
+    int status = uses_chosen_broker(args, count) ? cli_check_project(cli) : 0;
+    if (status)
+        return status;
     char **words = calloc((size_t)count + 2 * pairs + 2, sizeof *words);
     int at = 0;
     if (!words)
@@ -42,7 +61,7 @@ static int exec_with_global_options(struct cli *cli, const char *program, char *
         words[at++] = (char *)(uintptr_t)before[i][1];
     }
     memcpy(words + at, args, (size_t)count * sizeof *words);
-    int status = program_exec(cli, words);
+    status = program_exec(cli, words);
     free(words);
     return status;
 }

@@ -16,6 +16,8 @@ const char *address_choose_for_broker_socket(const struct up *up, enum broker_so
 bool address_of_web_is_public(const struct up *up);
 /* Returns the name of a broker socket that is configured with the address of web, or NULL. */
 const char *address_find_socket_on_web_port(const struct up *up);
+/* Whether a frontend has the port that commands use by default. */
+bool address_has_default_broker_port(const char *frontend);
 bool address_of_default_broker_is_in_use(void);
 /* Returns 0, or the exit status after reporting that one of the usual ports is taken. */
 int addresses_check_ports_free(const struct up *up);

@@ -4,6 +4,8 @@
 
 #include "client/cli/up/up.h"
 
+#define DEV_DATA ".muster" /* the default directory of `muster dev` */
+
 #define DATA_WEB     "web"     /* web's own data directory */
 #define DATA_ALERTS  "alerts"  /* the data directory of muster alerts */
 #define DATA_SOURCES "sources" /* for dev: the list of the application's files */

@@ -32,7 +32,8 @@ class Projects(UpCase):
         self.assertEqual(self.start_in("blog", "submit", "more").wait(), 0)
         self.assertEqual(self.kinds_listed_in("blog"), ["blog", "more"])
         self.devs["shop/admin"].stop()
-        self.assertEqual(self.kinds_listed_in("shop/admin"), ["shop"])
+        self.assertEqual(self.start_in("shop/admin", "list").wait(), 4)
+        self.assertEqual(self.kinds_listed_in("shop"), ["shop"])
 
     def test_an_option_or_the_variable_comes_first(self):
         self.cluster.start_broker()

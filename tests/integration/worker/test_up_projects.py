@@ -1,10 +1,13 @@
 """Projects on one host keep out of each other's jobs. The tests run in a network of their own, in
 which the usual ports are free."""
 import re
+import socket
 
 from lib.main import enter_own_network, main
+from lib.programs import bin_folder
 from lib.up import ANY_PORT, UpCase
 
+DEFAULT_BROKER = "tcp://127.0.0.1:7670"
 DEFAULT_DATA = ".local/state/muster"
 
 
@@ -69,6 +72,66 @@ class DefaultData(Projects):
         self.first.stop()
         self.wait_ready(standby)
         self.wait_job_state(self.job, "ready")
+
+
+class StoppedDev(Projects):
+    def setUp(self):
+        if len(socket.if_nameindex()) > 1:
+            self.skipTest("needs a network namespace of its own")
+        super().setUp()
+
+    def start_musterd(self):
+        self.cluster.start("musterd", [bin_folder() / "musterd", "--data=jobs"]).wait_ready("ready")
+
+    def assert_shop_is_refused(self):
+        for words in (["submit", "work"], ["health"], ["monitor"], ["scheduler"],
+                      ["web", *ANY_PORT], ["alerts", "rules.yaml"]):
+            self.assertRegex(self.error_in(self.shop / "src", 4, *words),
+                             f"`muster dev` is not running in {self.shop},.* --broker")
+
+    def test_it_used_another_address(self):
+        self.start_musterd()
+        for options in ("--data=../elsewhere",), ():
+            self.start("dev", *ANY_PORT, *options, cwd=self.shop).stop()
+            self.assert_shop_is_refused()
+        self.error_in(self.blog, 0, "queues")
+
+    def test_the_default_broker_belongs_to_another_directory(self):
+        self.start("dev", cwd=self.shop).stop()
+        for command, project in ("dev", self.blog), ("up", self.blog), ("dev", self.folder):
+            other = self.start(command, cwd=project)
+            self.assert_shop_is_refused()
+            self.assertEqual(self.call_api("jobs")["jobs"], [])
+            other.stop()
+
+    def test_what_names_a_broker_or_needs_none(self):
+        self.start("dev", *ANY_PORT, cwd=self.shop).stop()
+        self.start_musterd()
+        self.save_file("shop/rules.yaml", "alerts: {a: {on: job.parked, command: 'true'}}")
+        for words in (["queues", "--broker", DEFAULT_BROKER], ["schedule", "next", "@daily"],
+                      ["web", "--help"], ["alerts", "check", "rules.yaml"],
+                      ["web", "token", "ann", "--role=read", "--tokens=tokens"]):
+            self.error_in(self.shop, 0, *words)
+        self.error_in(self.shop, 0, "queues", environment={"MUSTER_BROKER": DEFAULT_BROKER})
+        web = self.start_without_waiting("web", "--broker", DEFAULT_BROKER, cwd=self.shop)
+        self.wait_printed(web, "muster web: ready")
+        self.start("dev", *ANY_PORT, cwd=self.shop)
+        self.error_in(self.shop, 0, "queues")
+
+    def test_its_own_muster_up(self):
+        self.start("dev", *ANY_PORT, cwd=self.shop).stop()
+        up = self.start("up", *ANY_PORT, cwd=self.shop)
+        self.error_in(self.shop, 0, "health")
+        up.stop()
+        self.start("up", cwd=self.shop)
+        self.error_in(self.shop / "src", 0, "queues")
+
+    def test_a_plain_broker_at_its_address(self):
+        """The README's tour starts one in the directory of the tutorial."""
+        self.start("dev", cwd=self.shop).stop()
+        self.start("dev", *ANY_PORT, cwd=self.blog)
+        self.start_musterd()
+        self.error_in(self.shop, 0, "submit", "work")
 
 
 if __name__ == "__main__":
