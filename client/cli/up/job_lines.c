@@ -122,6 +122,9 @@ static void print_job_event(const struct display *d, const char *word, const jso
     bool failed = strcmp(word, "failed") == 0, parked = strcmp(word, "parked") == 0;
     bool snoozed = strcmp(word, "snoozed") == 0;
     json_int_t number = json_integer_value(json_object_get(event, "attempt"));
+    /* The next attempt may have failed too, within the event's millisecond. */
+    if (failed && number < json_integer_value(json_object_get(job, "failures")))
+        last = false;
     if (failed && last && strcmp(json_text(job, "state"), "parked") == 0)
         return; /* The "parked" event follows, and gets the line. */
     if (snoozed && last && print_if_waiting_for_step(d, job))
