@@ -195,11 +195,11 @@ static int import_file(struct import *im, int fd)
     return status;
 }
 
-static bool is_fd_same_regular_file(int fd, const char *path)
+static bool is_same_regular_file(const struct stat *file, const char *path)
 {
-    struct stat a, b;
-    return !fstat(fd, &a) && !stat(path, &b) && a.st_dev == b.st_dev && a.st_ino == b.st_ino &&
-           S_ISREG(a.st_mode);
+    struct stat other;
+    return S_ISREG(file->st_mode) && !stat(path, &other) && file->st_dev == other.st_dev &&
+           file->st_ino == other.st_ino;
 }
 
 static int run_import(struct cli *cli, const void *values, char **args, int count)
@@ -216,11 +216,12 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
     int fd = input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return cli_usage(cli, "import", "cannot read %s: %s", im.name, strerror(errno));
+    (void)fstat(fd, &im.input); /* if this fails, the input counts as a pipe */
     (void)snprintf(im.rejected_path, sizeof im.rejected_path, "%s%s",
                    v->rejected ? v->rejected : path, v->rejected ? "" : ".rejected.csv");
     struct stat old;
     im.keeps_rejected = v->dry_run && !stat(im.rejected_path, &old) && old.st_size;
-    status = is_fd_same_regular_file(fd, im.rejected_path)
+    status = is_same_regular_file(&im.input, im.rejected_path)
                  ? cli_usage(cli, "import", "--rejected would overwrite the input")
                  : import_file(&im, fd);
     (void)close(fd);

@@ -5,6 +5,7 @@
 #define CLIENT_CLI_IMPORT_IMPORT_H
 
 #include <limits.h>
+#include <sys/stat.h>
 
 #include "client/cli/import/spool.h"
 #include "client/cli/submit/submit.h"
@@ -37,6 +38,7 @@ struct import {
     const struct import_values *values;
     const char *name; /* of the input, for messages */
     const char *path; /* of the input, or "stdin" */
+    struct stat input;
     struct rows_options reading;
     struct progress progress;
     struct new_job job; /* what all jobs have in common */

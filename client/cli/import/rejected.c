@@ -1,5 +1,6 @@
 /* rejected.c: the file of rejected rows: CSV with the columns line, error and row. */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -9,7 +10,8 @@
 #include "client/lib/reply_fields.h"
 #include "proto/base/text/words.h"
 
-#define HEADER "\xef\xbb\xbfline%cerror%crow\n"
+#define HEADER         "\xef\xbb\xbfline%cerror%crow\n"
+#define READ_AND_WRITE 0666u /* for the owner, the group and others */
 
 static int report_write_error(struct import *im)
 {
@@ -17,6 +19,41 @@ static int report_write_error(struct import *im)
     return cli_error(im->cli, MUSTER_EIO,
                      "cannot write %s: %s; use --rejected to choose another file",
                      im->rejected_path, strerror(errno));
+}
+
+/* Removes the permissions that the input does not grant, since the file may be from an earlier run,
+ * or belong to another group. Returns false with errno. */
+static bool restrict_to_input(int fd, mode_t allowed, gid_t input_group)
+{
+    struct stat file;
+    if (fstat(fd, &file) || !S_ISREG(file.st_mode))
+        return true; /* --rejected may name a device or a pipe */
+    bool favours_group = (allowed & S_IRGRP) && !(allowed & S_IROTH);
+    if (favours_group && file.st_gid != input_group && fchown(fd, (uid_t)-1, input_group))
+        allowed &= ~(mode_t)S_IRWXG;
+    return !(file.st_mode & ~(mode_t)S_IFMT & ~allowed) || !fchmod(fd, file.st_mode & allowed);
+}
+
+/* Rejected rows are as private as the input, and those from a pipe are for their owner only. The
+ * owner may always write the file, because the next run replaces it. Returns NULL with errno. */
+static FILE *open_rejected_file(struct import *im)
+{
+    mode_t shared = S_ISREG(im->input.st_mode) ? im->input.st_mode & READ_AND_WRITE : 0;
+    mode_t mode = shared | S_IRUSR | S_IWUSR;
+    int fd = open(im->rejected_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
+    if (fd < 0)
+        return NULL;
+    if (!restrict_to_input(fd, mode, im->input.st_gid)) {
+        progress_clear(&im->progress);
+        cli_remark(im->cli,
+                   "cannot make %s as private as the input: %s; use --rejected to choose another "
+                   "file",
+                   im->rejected_path, strerror(errno));
+    }
+    FILE *file = fdopen(fd, "w");
+    if (!file)
+        (void)close(fd);
+    return file;
 }
 
 /* Writes a quoted cell. A spreadsheet would run text that begins with =, +, - or @ as a formula, so
@@ -49,7 +86,7 @@ int import_record_rejected_row(struct import *im, uint64_t line, struct slice re
         return 0;
     }
     if (!im->rejected_file) {
-        im->rejected_file = fopen(im->rejected_path, "we");
+        im->rejected_file = open_rejected_file(im);
         if (!im->rejected_file)
             return report_write_error(im);
         fprintf(im->rejected_file, HEADER, delimiter, delimiter);

@@ -52,6 +52,32 @@ class Import(ImportCase):
         self.muster(*words, "--rejected", self.write_input_file("notes", "other.txt"))
         self.assertEqual((self.cluster.folder / "other.txt").read_text(), "notes")
 
+    def test_rejected_rows_are_as_private_as_the_input(self) -> None:
+        self.addCleanup(os.umask, os.umask(0o022))
+        rows, words = make_csv(3) + "short\n", (*IMPORT, "--max-rejected=1", "--rejected=bad.csv")
+        source = self.cluster.folder / self.write_input_file(rows)
+        rejected = self.cluster.folder / "bad.csv"
+        for given, wanted in (0o600, 0o600), (0o640, 0o640), (0o444, 0o644), (0o777, 0o644):
+            rejected.unlink(missing_ok=True)
+            source.chmod(given)
+            self.muster(*words, source)
+            self.assertEqual(rejected.stat().st_mode & 0o777, wanted, oct(given))
+
+        source.chmod(0o400)
+        self.muster(*words, source)
+        self.assertEqual(rejected.stat().st_mode & 0o777, 0o600, "an earlier run's file")
+        rejected.unlink()
+        self.muster(*words, "-", stdin=rows)
+        self.assertEqual(rejected.stat().st_mode & 0o777, 0o600, "a pipe")
+        self.assertIn("short", self.muster(*words[:-1], "--rejected=/dev/stdout", source).out)
+
+        if os.geteuid() == 0:
+            os.chown(source, -1, os.getegid() + 1)
+            source.chmod(0o640)
+            rejected.unlink()
+            self.muster(*words, source)
+            self.assertEqual(rejected.stat().st_gid, source.stat().st_gid)
+
     def test_only_a_real_import_changes_the_rejected_rows(self) -> None:
         words = (*IMPORT, "a.csv", "--max-rejected=1")
         self.write_input_file(make_csv(3) + "first\n")
