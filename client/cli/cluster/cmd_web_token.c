@@ -25,7 +25,7 @@ static const struct option_row rows[] = {
      "restrict the token to these schedules, with no other access",
      offsetof(struct token_values, schedules), 0, 0},
     {"manage-schedules", OPTION_FLAG, NULL,
-     "with --role submit: allow creating, changing and deleting schedules",
+     "with --role submit: allow creating, changing, pausing and deleting schedules",
      offsetof(struct token_values, manage_schedules), 0, 0},
     {"manage-queues", OPTION_FLAG, NULL,
      "with --role submit: allow pausing and limiting queues, and retrying and deleting jobs",

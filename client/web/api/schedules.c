@@ -8,6 +8,7 @@
 #include "client/lib/reply_fields.h"
 #include "client/schedules/trigger.h"
 #include "client/web/http/params.h"
+#include "client/web/request/admission.h"
 #include "client/web/request/redact.h"
 #include "client/web/request/retry_delay.h"
 #include "client/web/request/token_scope.h"
@@ -386,25 +387,50 @@ static void on_resume_reply(struct request *r, int error, muster_reply_t *reply)
     answer_pause_result(r, error, reply, false);
 }
 
-static void send_schedule_action(struct request *r, enum schedule_action action,
-                                 pending_reply_fn *then)
+/* A token created with --manage-schedules may pause the schedules that it may delete. Returns false
+ * after answering with an error. */
+static bool require_right_to_pause(struct request *r, const struct schedule_status *status)
 {
+    const struct token *token = r->grant.token;
+    char source[NAME_MAX_BYTES + 1], why[ACCESS_WHY_BYTES];
+    (void)snprintf(source, sizeof source, "%.*s", SLICE_FMT(status->stored.source));
+    bool of_application = source_is_application(source);
+    if (token->role == WEB_ROLE_OPERATE ||
+        (of_application && token->manages_schedules && access_is_whole(&token->schedules)))
+        return true;
+    (void)snprintf(
+        why, sizeof why, "the token %s may not pause or resume this schedule: %s", token->name,
+        of_application ? "that requires the operate role or a token created with "
+                         "`muster web token NAME --role submit --manage-schedules`"
+                       : "it is not an application's, so that requires the operate role");
+    admission_log_refusal(r, why);
+    answer_problem(r, MUSTER_EDENIED, "%s", why);
+    return false;
+}
+
+static void pause_or_resume_fetched(struct request *r, int error, muster_reply_t *reply)
+{
+    bool pauses = r->route->handle == web_schedule_pause;
     struct slice name = slice_str(r->name);
-    struct msg m = {.type = MSG_SCHEDULE_ACT};
-    if (!param_check_path_name(r, "the schedule name"))
+    struct schedule_status status;
+    if (!schedule_parse_or_answer_error(r, error, reply, &status) ||
+        !require_right_to_pause(r, &status))
         return;
-    m.schedule_act.action = action;
+    struct msg m = {.type = MSG_SCHEDULE_ACT};
+    m.schedule_act.action = pauses ? SCHEDULE_PAUSE : SCHEDULE_RESUME;
     m.schedule_act.names = (struct strs){.items = &name, .count = 1};
+    m.schedule_act.source = status.stored.source; /* another source may take the name meanwhile */
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, then);
+    pending_ask(r, &a, pauses ? on_pause_reply : on_resume_reply);
 }
 
 void web_schedule_pause(struct request *r)
 {
-    send_schedule_action(r, SCHEDULE_PAUSE, on_pause_reply);
+    if (param_check_path_name(r, "the schedule name"))
+        schedule_fetch_named_in_url(r, pause_or_resume_fetched);
 }
 
 void web_schedule_resume(struct request *r)
 {
-    send_schedule_action(r, SCHEDULE_RESUME, on_resume_reply);
+    web_schedule_pause(r);
 }

@@ -49,8 +49,7 @@ class Rights(TokenCase):
                                    ("DELETE", "/v1/limits?kind=k", None),
                                    ("DELETE", "/v1/queues/mail", None),
                                    ("POST", "/v1/workers/worker/drain", None),
-                                   ("POST", "/v1/schedules/s/backfill", None),
-                                   ("POST", "/v1/schedules/s/pause", None)):
+                                   ("POST", "/v1/schedules/s/backfill", None)):
             self.assert_problem(self.ask(method, path, body, **self.auth_header("all")), 403,
                                 "denied", "operate")
         self.post("/v1/jobs/cancel?all=true", status=403, **self.auth_header("mail"))

@@ -5,6 +5,7 @@ import time
 import urllib.request
 
 from lib.cluster import SMALL_PAYLOAD
+from lib.ledger import start_scheduler
 from lib.main import main
 from lib.programs import wait_for
 from lib.shards import ShardsCase
@@ -141,7 +142,6 @@ class Rights(Changes, TokenCase):
         in_mail = {**DAILY, "queue": "mail"}
         self.put(SHOP, {"other": DAILY, "old": in_mail}, **deploy)
         self.assertIn(f'audit: order token=deploy order="PUT {SHOP}"', self.web.log())
-        self.post("/v1/schedules/other/pause", status=403, **deploy)
 
         self.put("/v1/schedules/new", in_mail, **mail)
         self.assert_problem(self.ask("PUT", "/v1/schedules/new", DAILY, **mail), 403, "denied",
@@ -157,6 +157,35 @@ class Rights(Changes, TokenCase):
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: self.web.log().count("tokens reloaded") == 2, "the change")
         self.put("/v1/schedules/new", DAILY, 403, **deploy)
+
+    def test_a_token_pauses_the_schedules_that_it_may_delete(self):
+        self.make_token("deploy", "--role=submit", "--manage-schedules")
+        self.make_token("mail", "--role=submit", "--manage-schedules", "--queue=mail")
+        self.make_token("mail-operator", "--role=operate", "--queue=mail")
+        self.make_token("one", "--role=operate", "--schedule=shop")
+        self.web.signal(signal.SIGHUP)
+        wait_for(lambda: "tokens reloaded" in self.web.log(), "the new tokens")
+        deploy = self.auth_header("deploy")
+        self.put(SHOP, {"shop": DAILY}, **deploy)
+        created = self.put("/v1/schedules/mail", {**DAILY, "queue": "mail", "paused": True},
+                           **deploy)
+        self.assertTrue(created["paused"])
+        self.post("/v1/schedules/mail/resume", status=200, **deploy)
+        file = self.cluster.folder / "schedules.yaml"
+        file.write_text(json.dumps({"schedules": {"file": DAILY}}))
+        start_scheduler(self.cluster, "scheduler", file)
+        wait_for(lambda: "file" in self.sources_by_schedule(**deploy), "the file's schedule")
+
+        for who, statuses in {"deploy": (200, 200, 403), "mail": (404, 200, 404),
+                              "submit": (403, 403, 403), "read": (403, 403, 403),
+                              "operate": (200, 200, 200), "mail-operator": (404, 200, 404),
+                              "one": (200, 403, 403)}.items():
+            for name, status in zip(("shop", "mail", "file"), statuses):
+                with self.subTest(who=who, schedule=name):
+                    path = f"/v1/schedules/{name}"
+                    for action, paused in ("pause", status == 200), ("resume", False):
+                        self.post(f"{path}/{action}", status=status, **self.auth_header(who))
+                        self.assertEqual(self.get(path, **deploy)["paused"], paused)
 
 
 class Schedulers(UpCase):
