@@ -105,7 +105,17 @@ class ConformanceWithTimeouts(Conformance):
         self.assertIn(self.frame("hang"), self.summary(self.first_attempt(self.enqueue("hang"))))
 
 
-class Python(ConformanceWithTimeouts, WebCase):
+class PythonConformance(ConformanceWithTimeouts):
+    def test_the_masks_of_the_applications_log_are_kept(self):
+        attempt = self.first_attempt(self.enqueue("leak"))
+        self.assertNotIn("sesame", json.dumps(attempt))
+        self.assertIn("masked: calling /orders?key=***\n", attempt["log"])
+        self.assertIn(f"failed with OSError: cannot get /orders?key=***\n{self.frame('leak')}",
+                      self.summary(attempt))
+        self.assertEqual(attempt["message"], "cannot get /orders?key=***")
+
+
+class Python(PythonConformance, WebCase):
     def setUp(self):
         super().setUp()
         self.install()
@@ -118,7 +128,7 @@ class Python(ConformanceWithTimeouts, WebCase):
         self.assertIn(f'billing.py", line {self.line_of("segfault")} in', self.worker.log())
 
 
-class Django(ConformanceWithTimeouts, WebCase):
+class Django(PythonConformance, WebCase):
     kind = "store.tasks.bill"
     django = DJANGO_PYTHON, "-m", "django"
 
@@ -144,7 +154,7 @@ class Django(ConformanceWithTimeouts, WebCase):
         self.assertEqual(printed, "billing.PricingError True\n" * 2)
 
 
-class Celery(ConformanceWithTimeouts, celery.CeleryCase):
+class Celery(PythonConformance, celery.CeleryCase):
     def setUp(self):
         super().setUp()
         self.install()

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from .._errors import group_members
 from .limits import error_message
+from .log_masks import mask_failure
 
 _CHAIN_MAX = 100
 _FRAMES_MAX = 2
@@ -37,9 +38,10 @@ def format_traceback(error: BaseException) -> str:
         trace = traceback.TracebackException.from_exception(error)
         while trace.stack and trace.stack[0].filename.startswith(_OWN_FILES):
             del trace.stack[0]
-        return "".join(trace.format()).rstrip()
+        lines = list(trace.format())
     except Exception:  # for example, the error's __getattr__() raises a KeyError for __notes__
-        return "".join(traceback.format_tb(error.__traceback__)).rstrip()
+        lines = traceback.format_tb(error.__traceback__)
+    return mask_failure("".join(lines).rstrip())
 
 
 def format_summary(error: BaseException) -> str:

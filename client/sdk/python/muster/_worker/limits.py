@@ -4,6 +4,7 @@ from typing import Any
 
 from .._errors import ArgsError, InvalidError, Park
 from .._values import to_json
+from .log_masks import mask_failure
 
 TEXT_MAX = 1 << 16  # muster keeps no more of a log
 REASON_MAX = 240  # characters; this fits the smallest max-payload
@@ -16,8 +17,9 @@ def error_code_and_message(error: BaseException) -> dict[str, str]:
 
 
 def error_message(error: BaseException, default: str) -> str:
+    """Returns the message as the application's log would show it."""
     with suppress(Exception):
-        return str(error) or default
+        return mask_failure(str(error)) or default
     return default
 
 

@@ -25,6 +25,7 @@ from .._steps.calls import collector
 from .channel import Channel, Line
 from .failure_log import format_summary, format_traceback
 from .interrupt import current_stack, describe_hang, raise_in_handler, run_in_tracked_thread
+from .log_masks import CopyingHandler, DefaultConsole, mask_failures_like, observe_filters
 from .perform import aperform, perform
 from .run import Run, state_of
 from .sentry import copy_context_with_span, new_job_context
@@ -34,7 +35,7 @@ SLOTS = 10
 _STDERR_FD = 2  # the application may have replaced sys.stderr with an object that is not a file
 
 
-class _JobLogHandler(logging.Handler):
+class _JobLogHandler(CopyingHandler):
     """Writes each log record to the log of the job whose thread or task made it."""
 
     def handle(self, record: logging.LogRecord) -> bool:
@@ -47,7 +48,8 @@ class _JobLogHandler(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         if run := running.get(None):
             try:
-                run.log(self.format(record))
+                if (text := self.format_as_application(record)) is not None:
+                    run.log(text)
             except Exception:
                 self.handleError(record)
 
@@ -268,6 +270,17 @@ def _call_stop_hook(hook: Hook, loop: asyncio.AbstractEventLoop) -> None:
         logging.getLogger("muster").exception("%s.stop() failed", type(hook).__name__)
 
 
+def _capture_logs(jobs: Iterable[Job[..., Any]]) -> None:
+    logging.basicConfig(level=logging.INFO, handlers=[DefaultConsole()])  # unless it is set up
+    handler = _JobLogHandler()
+    handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
+    logging.root.addHandler(handler)
+    observe_filters()
+    mask_failures_like(config.integration.failure_logger)
+    for job in jobs:  # a Django task's kind begins with its module
+        mask_failures_like(job.kind.rpartition(".")[0], job.__module__)
+
+
 def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
          queues: Iterable[str] | None = None, queue_slots: Mapping[str, int] | None = None) -> None:
     """Runs these jobs, or all registered ones, until the worker is done with this process.
@@ -292,10 +305,7 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     config.is_worker = True
     if not faulthandler.is_enabled():
         faulthandler.enable(_STDERR_FD)
-    logging.basicConfig(level=logging.INFO)  # unless the application has set it up
-    log_handler = _JobLogHandler()
-    log_handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
-    logging.root.addHandler(log_handler)
+    _capture_logs(kinds.values())
     with open_event_loop() as loop, ExitStack() as started:
         vars(loop)["run_in_executor"] = partial(run_in_tracked_thread, loop.run_in_executor)
         for hook in config.hooks:

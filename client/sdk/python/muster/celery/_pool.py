@@ -11,7 +11,7 @@ from celery.worker import state
 
 from . import _answers
 from ._open_jobs import OpenJob, OpenJobs
-from ._run import Traced, exception_of, task_ids, trace
+from ._run import Traced, exception_of, task_ids, trace, use_masks_of
 from ._start_gate import StartGate
 
 
@@ -46,6 +46,7 @@ class PoolHooks:
 
         job.request = request
         job.run.task_module = request.task.__module__
+        use_masks_of(job.run.task_module)
         job.run.gate_key = self._gate.key if self._gate else None
         canvas = request.message.payload[2]  # after the args and kwargs
         job.run.successor_ids = tuple(task_ids(canvas))

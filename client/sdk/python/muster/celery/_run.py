@@ -19,6 +19,7 @@ from celery.utils.serialization import get_pickleable_exception
 
 from .._values import to_json
 from .._worker.failure_log import cause_of, format_summary, format_traceback
+from .._worker.log_masks import CopyingHandler, mask_failures_like, observe_filters
 from . import _inherited
 from ._envelope import Envelope, Message
 from ._start_gate import pass_gate
@@ -152,18 +153,20 @@ class Run:
 current_run: ContextVar[Run | None] = ContextVar("muster.celery.current_run", default=None)
 
 
-class _JobLogHandler(logging.Handler):
-    def format(self, record: logging.LogRecord) -> str:
+class _JobLogHandler(CopyingHandler):
+    def prepare(self, record: logging.LogRecord) -> logging.LogRecord:
         """Omits Celery's copy of the task's traceback, since trace() logs its own."""
+        record = super().prepare(record)
         if record.exc_info and record.name == "celery.app.trace" and _is_in_own_task():
-            return record.getMessage()
-        return super().format(record)
+            record.exc_info = record.exc_text = None
+        return record
 
     def emit(self, record: logging.LogRecord) -> None:
         run = current_run.get()
         if run and not _is_echo(record):
             with suppress(Exception):  # the application's own handlers report a bad record
-                run.log(f"{self.format(record)}\n")
+                if (text := self.format_as_application(record)) is not None:
+                    run.log(f"{text}\n")
 
 
 _job_log = _JobLogHandler()
@@ -172,6 +175,13 @@ _job_log = _JobLogHandler()
 def _is_in_own_task() -> bool:
     """False in a task that the job's own task has called with apply()."""
     return bool(current_task) and not current_task.request.is_eager
+
+
+@cache
+def use_masks_of(task_module: str) -> None:
+    """The pool's process writes a task's log, and the main process its error message."""
+    observe_filters()
+    mask_failures_like("celery.task", "celery.app.trace", task_module)
 
 
 @cache
@@ -201,6 +211,7 @@ def _is_echo(record: logging.LogRecord) -> bool:
 
 def _capture_logs(task_module: str) -> None:
     """Attaches the handler where propagation ends, so that each record is stored once."""
+    use_masks_of(task_module)
     for logger in map(_end_of_propagation, _loggers_of(task_module)):
         if _job_log not in logger.handlers:  # addHandler() would take a lock for each task
             logger.addHandler(_job_log)

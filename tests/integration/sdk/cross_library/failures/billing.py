@@ -2,6 +2,7 @@
 import ctypes
 import logging
 import os
+import re
 import time
 
 import gateway
@@ -20,6 +21,23 @@ class PricingError(Exception):
 class OddError(Exception):
     def __str__(self):
         raise ValueError("no message")
+
+
+class Masking(logging.Formatter):
+    def format(self, record):
+        return re.sub(r"key=\w+", "key=***", super().format(record))
+
+
+masking_handler = logging.FileHandler(os.devnull)
+masking_handler.setFormatter(Masking("masked: %(message)s"))
+for name in __name__, "jobs", "store", "celery.app.trace":  # the root logger has no mask
+    logging.getLogger(name).addHandler(masking_handler)
+
+
+def leak():
+    url = "/orders?key=" + "SESAME".lower()
+    logger.warning("calling %s", url)
+    raise OSError(f"cannot get {url}")  # @leak
 
 
 def rates():

@@ -13,6 +13,7 @@ from muster._config import add_hook, config
 from muster._errors import InvalidError, MusterError
 from muster._integration import DJANGO_LOGGER
 from muster._job import registered_jobs
+from muster._worker.log_masks import DefaultConsole
 from muster._worker.worker import total_slots, work
 from muster.cli import exec_muster_with_app
 from muster.django._connections import Connections, dedicated_sync_thread, warn_of_small_pools
@@ -86,7 +87,7 @@ class Command(BaseCommand):
         _load_tasks(backends)
         # That logger prints its own records.
         if settings.DEBUG and logging.getLogger("django").handlers:
-            console = logging.StreamHandler()
+            console = DefaultConsole()
             console.addFilter(lambda record: record.name.partition(".")[0] != "django")
             logging.basicConfig(level=logging.INFO, handlers=[console])
         warn_of_small_pools(total_slots())
