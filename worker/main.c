@@ -20,6 +20,7 @@
 #include "worker/job_io/log_out.h"
 #include "worker/lib/worker.h"
 #include "worker/options.h"
+#include "worker/own_secrets.h"
 #include "worker/process/pipes.h"
 #include "worker/working_dir.h"
 
@@ -216,6 +217,7 @@ static void set_variables(const struct config *config)
     snprintf(slots, sizeof slots, "%u", (unsigned)config->slots);
     snprintf(stop_ms, sizeof stop_ms, "%u", (unsigned)config->stop_ms);
     snprintf(drain_ms, sizeof drain_ms, "%llu", (unsigned long long)config->drain_ms);
+    (void)unsetenv("MUSTERD_STORE"); /* it may have the password of the broker's database */
     if (config->app) {
         set_queue_slots_variable(&config->queue_slots);
         (void)setenv("MUSTER_STOP_TIMEOUT_MS", stop_ms, 1);
@@ -386,6 +388,7 @@ static int run(const struct config *config, const struct supervisor *supervisor)
         working_dir_log_unapplied_sections();
     if (config->key)
         prctl(PR_SET_DUMPABLE, 0); /* the secret key must not get into core dumps */
+    own_secrets_mask_from_now(config);
     err = muster_worker_new(&options, &worker, why, sizeof why);
     if (!err)
         err = muster_worker_set_max_silence(worker, config->max_silence_ms);

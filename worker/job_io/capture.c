@@ -13,6 +13,7 @@
 #include "worker/job_io/stack_trace.h"
 #include "worker/job_io/terminal_line.h"
 #include "worker/lib/handler/live_log.h"
+#include "worker/lib/handler/secrets.h"
 
 #define TEXT_HEADER 5u  /* of the longest msgpack string header */
 #define MARK_BYTES  64u /* for the note that the output was cut */
@@ -36,18 +37,28 @@ void capture_reset(struct capture *c)
     memset(c->remarks, 0, sizeof c->remarks);
 }
 
+/* Masks in the buffer, where a secret that was split over two reads is whole again. */
+static int append_masked(struct capture *c, const uint8_t *data, size_t len)
+{
+    size_t from = c->bytes.len - (size_t)min_u64(c->bytes.len, SECRETS_OVERLAP_BYTES);
+    int err = buf_append(&c->bytes, data, len);
+
+    if (!err && len)
+        secrets_mask(c->bytes.data + from, c->bytes.len - from);
+    return err;
+}
+
+/* Even what is dropped at once goes through the buffer, since a secret may begin in it. */
 static void add_to_end(struct capture *c, const uint8_t *data, size_t len)
 {
-    if (len > c->limit) {
-        data += len - c->limit;
-        len = c->limit;
+    for (size_t part; (part = (size_t)min_u64(len, c->limit)); data += part, len -= part) {
+        if (c->bytes.len + part > c->bytes.max) {
+            memmove(c->bytes.data, c->bytes.data + (c->bytes.len - c->limit), c->limit);
+            c->bytes.len = c->limit;
+        }
+        if (append_masked(c, data, part))
+            buf_reset(&c->bytes); /* the older bytes are no longer the end */
     }
-    if (c->bytes.len + len > c->bytes.max) {
-        memmove(c->bytes.data, c->bytes.data + (c->bytes.len - c->limit), c->limit);
-        c->bytes.len = c->limit;
-    }
-    if (buf_append(&c->bytes, data, len))
-        buf_reset(&c->bytes); /* the older bytes are no longer the end */
 }
 
 void capture_add(struct capture *c, const void *data, size_t len)
@@ -58,7 +69,7 @@ void capture_add(struct capture *c, const void *data, size_t len)
     if (c->keep_end)
         add_to_end(c, data, len);
     else
-        (void)buf_append(&c->bytes, data, (size_t)min_u64(len, c->limit - c->bytes.len));
+        (void)append_masked(c, data, (size_t)min_u64(len, c->limit - c->bytes.len));
     if (c->live)
         live_log_unlock_and_notify(c->live);
 }

@@ -11,6 +11,7 @@ void capture_init(struct capture *c, size_t limit, bool keep_end);
 void capture_fini(struct capture *c);
 /* Forgets everything that was added. */
 void capture_reset(struct capture *c);
+/* Adds the data, with muster's secrets masked (secrets.h). */
 void capture_add(struct capture *c, const void *data, size_t len);
 /* Whether more was added than is kept. */
 bool capture_is_cut(const struct capture *c);

@@ -12,6 +12,7 @@
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/writable.h"
 #include "proto/base/text/clean.h"
+#include "worker/lib/handler/secrets.h"
 
 #define PATIENCE_MS 1000
 #define TEXT_BYTES  900
@@ -45,6 +46,7 @@ void log_out_line(const char *level, const char *text)
     size_t len = log_format_prefix(line, level);
 
     len += clean_line(slice_str(text), line + len, TEXT_BYTES + 1);
+    secrets_mask(line, len);
     line[len] = '\n';
     log_out(line, len + 1);
 }

@@ -11,9 +11,8 @@
 #include "proto/base/quota.h"
 #include "proto/base/text/text.h"
 #include "proto/model/access.h"
+#include "proto/model/api_token.h"
 
-#define TOKEN_PREFIX     "muster_" /* so that people and secret scanners recognize tokens */
-#define TOKEN_TEXT_BYTES 72        /* the prefix, 64 hex digits, and NUL */
 #define TOKEN_HASH_BYTES 32
 #define TOKENS_MAX       10000 /* limited, since a token is compared with each */
 #define TOKEN_VARIABLE   "MUSTER_WEB_ADMIN_TOKEN"
@@ -31,7 +30,7 @@ enum web_role {
 struct token {
     char name[NAME_MAX_BYTES + 1];
     enum web_role role;
-    bool manages_schedules; /* it may put and delete the schedules of applications */
+    bool manages_schedules; /* it may put, pause and delete the schedules of applications */
     bool manages_queues;    /* it may pause and limit its queues, and retry and delete their jobs */
     struct access queues, schedules;
     uint8_t hash[TOKEN_HASH_BYTES]; /* SHA-256 of its text */

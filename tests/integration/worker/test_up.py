@@ -219,7 +219,7 @@ class Up(UpCase):
 
     def test_a_command_gets_the_api_token_beside_that_of_its_run(self):
         self.save_file("muster.yaml",
-                       "worker: {exec: {work: echo $MUSTER_API_TOKEN $MUSTER_TOKEN}}")
+                       "worker: {exec: {work: echo $MUSTER_API_TOKEN $MUSTER_TOKEN > seen}}")
         for variables, wanted in (({}, None), ({"MUSTER_TOKEN": "a"}, "a"),
                                   ({"MUSTER_API_TOKEN": "b"}, "b"),
                                   ({"MUSTER_TOKEN": "a", "MUSTER_API_TOKEN": "b"}, "b"),
@@ -228,7 +228,8 @@ class Up(UpCase):
             own = (self.folder / "data/token").read_text().strip()
             bearer = {"Authorization": f"Bearer {own}"}
             job = self.call_api("jobs", {"kind": "work"}, **bearer)["id"]
-            self.assertEqual(self.call_api(f"jobs/{job}?wait=25s", **bearer)["result"].split(),
+            self.assertEqual(self.call_api(f"jobs/{job}?wait=25s", **bearer)["state"], "completed")
+            self.assertEqual((self.folder / "seen").read_text().split(),
                              [wanted or own, f"{job}.1"])
             self.assertEqual(up.stop(), 0)
 

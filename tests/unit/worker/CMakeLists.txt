@@ -13,7 +13,7 @@ muster_unit(muster_exec exec/exec process/supervisor SOURCES exec_rig.c)
 muster_unit(
   muster_exec
   app/read_watch job_io/capture job_io/progress_text job_io/serve_line lib/handler/live_log
-  process/no_shell)
+  lib/handler/secrets process/no_shell)
 muster_unit(
   "muster_worker;muster_client;fake_broker"
   lib/cpu_count lib/misuse lib/handler/pool lib/session/results lib/worker program)

@@ -7,6 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/base/os/clock.h"
 #include "worker/lib/handler/pool.h"
+#include "worker/lib/handler/secrets.h"
 
 static struct report *get_or_create_report(struct job *job)
 {
@@ -44,6 +45,7 @@ int report_store_progress(struct job *job, const struct progress *progress)
         return MUSTER_ENOMEM;
     pthread_mutex_lock(&r->lock);
     r->progress = *progress;
+    secrets_mask(r->progress.text, r->progress.text_len);
     r->progress_count++;
     pthread_mutex_unlock(&r->lock);
     mark_alive_and_announce_once(r);

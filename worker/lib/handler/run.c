@@ -14,6 +14,7 @@
 #include "worker/lib/handler/live_log.h"
 #include "worker/lib/handler/pool.h"
 #include "worker/lib/handler/report.h"
+#include "worker/lib/handler/secrets.h"
 
 _Static_assert(MUSTER_RUN_ID_BYTES == JOB_ID_TEXT_BYTES, "one length for ids");
 
@@ -296,8 +297,9 @@ static int note_outcome(struct job *job, enum outcome outcome, const char *code,
 
     if (!note)
         return MUSTER_ENOMEM;
-    clean_line(slice_str(code), note->code, sizeof note->code);
-    clean_line(slice_str(message), note->message, sizeof note->message);
+    secrets_mask(note->code, clean_line(slice_str(code), note->code, sizeof note->code));
+    secrets_mask(note->message,
+                 clean_line(slice_str(message), note->message, sizeof note->message));
     note->delay_ms = delay_ms < DELAY_MAX_MS ? delay_ms : DELAY_MAX_MS;
     job->decided = true;
     job->outcome = (uint8_t)outcome;
@@ -330,6 +332,7 @@ int muster_run_complete(muster_run_t *run, const void *result, size_t result_byt
     if (!job->result)
         return MUSTER_ENOMEM;
     memcpy(job->result, result, result_bytes);
+    secrets_mask(job->result, result_bytes);
     job->result_len = (uint32_t)result_bytes;
     return decide(run, OUTCOME_COMPLETED);
 }
