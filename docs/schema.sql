@@ -26,7 +26,8 @@ CREATE TABLE muster.version (
 
 -- 1. The broker's store ---------------------------------------------------------------------------
 
--- The epoch identifies the broker that serves a shard. It increases with every takeover.
+-- The epoch identifies the broker that serves a shard. It increases with every takeover, and
+-- when a broker stops.
 CREATE TABLE muster.shard (
     shard int4 PRIMARY KEY,
     epoch int8 NOT NULL,

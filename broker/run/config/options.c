@@ -56,7 +56,8 @@ static const char about[] =
     "Write sizes as 256KiB, and durations as 250ms, 10s or 1h30m. Port * means any free port. When "
     "musterd is ready, it prints one line with its endpoints. SIGTERM stops it.\n\n"
     "Exit status: 0 stopped, or success; 1 the store failed; 2 usage or configuration error; 3 the "
-    "data directory is in use, damaged or from a newer version; 4 cannot bind a socket.";
+    "data directory is in use, damaged or from a newer version, or the database is a copy; 4 "
+    "cannot bind a socket.";
 
 /* The options on the command line. */
 struct flags {

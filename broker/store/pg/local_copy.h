@@ -39,6 +39,13 @@ void local_copy_invalidate(const char *data);
  * the reason in c->why, and MUSTER_ECONFLICT as in backup/other_store.h. */
 int local_copy_catch_up(struct local_copy *c, struct db *db, uint32_t shard) MUSTER_MUSTCHECK;
 
+/* Calls `reader` in a transaction, and survives a damaged copy. The reason for an error is in
+ * c->why. */
+int local_copy_read(struct local_copy *c, int (*reader)(struct engine *, void *),
+                    void *user) MUSTER_MUSTCHECK;
+/* Empties the copy, if that is possible. */
+void local_copy_discard(struct local_copy *c);
+
 /* Closes the copy, and makes it the data file of its data directory. */
 int local_copy_make_data_file(struct local_copy *c) MUSTER_MUSTCHECK;
 

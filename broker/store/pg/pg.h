@@ -8,6 +8,12 @@
 #include "broker/store/store.h"
 #include "proto/base/buf.h"
 
+/* What a person can do with a copy of a running broker's database. The first needs the shard. */
+#define PG_ADOPT_SQL "SELECT muster.take_over(%u);"
+#define PG_EMPTY_SQL                                                                               \
+    "TRUNCATE muster.shard, muster.beat, muster.log, muster.snap, muster.intake, muster.inbox, "   \
+    "muster.inbox_stored, muster.job_rows, muster.job_rows_of;"
+
 struct pg_options {
     const char *address; /* any libpq connection string */
     uint32_t shard;
@@ -25,7 +31,7 @@ struct pg_options {
  * wrong. Creates a local copy for reading in options->directory, and recreates it if it is damaged.
  * Since damage may only show in store_boot(), this function calls it, too. Errors as in
  * store_open_lmdb(), and: MUSTER_ENOTFOUND (wrong address, or the database is not prepared),
- * MUSTER_EDENIED, MUSTER_ECLOSED (no database). */
+ * MUSTER_EDENIED, MUSTER_ECLOSED (no database), MUSTER_ESTATE (a copy; see origin.h). */
 int store_open_pg(struct store **ret, struct boot *ret_boot, const struct store_options *options,
                   const struct pg_options *pg, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* Like store_open_pg(), but opens only the engine. */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "broker/store/pg/heartbeat.h"
+#include "broker/store/pg/origin.h"
 #include "broker/store/pg/schema.h"
 #include "broker/store/pg/standby_state.h"
 #include "proto/base/compare.h"
@@ -208,6 +209,8 @@ static int try_to_take_over(struct standby *s, uint64_t *ret_epoch)
     if (error || !got)
         return error;
     error = schema_check(s->lock); /* the database may have been migrated meanwhile */
+    if (!error)
+        error = origin_check(s->copy, s->lock, s->options->shard);
     if (error)
         return error;
     terminate_unfinished_commits(s);
