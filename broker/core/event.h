@@ -210,7 +210,8 @@ struct event {
         struct {
             struct slice source;
             uint64_t hash;
-            bool changed; /* while the scheduler was running */
+            bool changed;   /* while the scheduler was running */
+            bool unrelated; /* it shares no schedule with the source */
         } schedule_file;
         struct {
             struct batch *batch; /* returned with its answers */

@@ -18,9 +18,9 @@ int publish_claim(struct session *s, const char *source, uint64_t hash,
                   char why[PUBLISH_WHY_SIZE]) MUSTER_MUSTCHECK;
 /* Puts the schedules, and deletes others of the source. The session's agenda must be up to date,
  * because it knows the owner of each name. Returns 0; MUSTER_EDENIED if another source owns a name,
- * and then nothing was changed; MUSTER_ESTATE if another scheduler has a newer file; MUSTER_ECLOSED
- * after a signal to stop; or the broker's error. `why` has the details. If it is repeated, it does
- * the rest. */
+ * and then nothing was changed; MUSTER_ESTATE if another scheduler has a newer file, or, with
+ * s->unrelated, a different one; MUSTER_ECLOSED after a signal to stop; or the broker's error.
+ * `why` has the details. If it is repeated, it does the rest. */
 int publish(struct session *s, const char *source, const struct entries *entries,
             struct published *ret, char why[PUBLISH_WHY_SIZE]) MUSTER_MUSTCHECK;
 

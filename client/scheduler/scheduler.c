@@ -94,15 +94,23 @@ static int read_file(struct scheduler *s, struct entries *ret)
     return error;
 }
 
-/* Another scheduler has a newer file, which may have arrived while this one was being sent. */
-static void tell_old_copy(struct scheduler *s)
+/* Another scheduler's file is in force. It may have arrived while this one was being sent. */
+static void tell_no_effect(struct scheduler *s)
 {
     char line[LINE_BYTES], host[HOST_BYTES] = "this host";
     (void)gethostname(host, sizeof host - 1);
-    (void)snprintf(line, sizeof line,
-                   "%s on %s is an old copy and has no effect: another scheduler is running with a "
-                   "newer file; copy that file to this host",
-                   s->options->file, host);
+    if (s->session.unrelated)
+        (void)snprintf(line, sizeof line,
+                       "%s on %s has no effect: another scheduler is running the source %s, with "
+                       "entirely different schedules. To keep both sets, choose another source "
+                       "with --source NAME. To replace that set, use --force",
+                       s->options->file, host, s->options->source);
+    else
+        (void)snprintf(
+            line, sizeof line,
+            "%s on %s is an old copy and has no effect: another scheduler is running with a "
+            "newer file; copy that file to this host",
+            s->options->file, host);
     tell(s, "warn", line);
 }
 
@@ -123,7 +131,7 @@ static int publish_file(struct scheduler *s)
                  (uintmax_t)done.put, done.put == 1 ? "" : "s", (uintmax_t)done.changed,
                  (uintmax_t)done.deleted);
     else if (error == MUSTER_ESTATE)
-        tell_old_copy(s);
+        tell_no_effect(s);
     else if (error != MUSTER_ECLOSED)
         tell(s, "error", why);
     return error;

@@ -166,8 +166,8 @@ static void hear_outdated(struct session *s, bool outdated)
 {
     if (outdated && !s->outdated)
         log_line("warn",
-                 "another scheduler has an old copy of %s, which has no effect; see the broker's "
-                 "log for its host",
+                 "another scheduler has an old copy of %s, or another file of that name, which "
+                 "has no effect; see the broker's log for its host",
                  s->source);
     s->outdated = outdated;
 }

@@ -45,8 +45,9 @@ struct session {
     bool force;    /* set by the caller: its first file counts as the newest */
     bool has_file; /* the broker knows which file this scheduler has: `file`, its hash */
     uint64_t file;
-    bool in_force; /* the broker has accepted it */
-    bool outdated; /* another scheduler has an old copy */
+    bool in_force;  /* the broker has accepted it */
+    bool unrelated; /* it is held back, because it may be another team's */
+    bool outdated;  /* another scheduler has an old copy */
 
     bool firing; /* set by the caller: send what is due */
     struct flight {

@@ -144,7 +144,7 @@ EVENTS 40 1:epoch:NUM 2:turn:NUM 3:previous:NUM 4:count:NUM 5:elided:NUM 6:items
 BEAT 41 1:epoch:NUM 2:turn:NUM 3:topics:STRS 4:turns:COL64 5:forgotten:NUM
 SYNC 42 1:epoch:NUM 2:turn:NUM
 NOTICE 43 1:source:STR 2:code:STR 3:text:STR
-SCHEDULE_FILE 44 1:source:STR 2:hash:NUM 3:changed:NUM
+SCHEDULE_FILE 44 1:source:STR 2:hash:NUM 3:changed:NUM 4:unrelated:NUM
 DRAIN 45 1:worker:STR 2:drained:NUM
 DEFAULTS_SET 46 3:queue:STR 4:kind:STR 5:priority:NUM 6:delay_ms:NUM 8:max_attempts:NUM
     9:backoff_kind:NUM 10:backoff_base_ms:NUM 11:backoff_cap_ms:NUM 12:backoff_jitter_permille:NUM

@@ -387,6 +387,7 @@ def make_schedules():
         hash=0,
         changed=1,
     )
+    good("an unrelated file", "SCHEDULE_FILE", 50, source="team.yaml", hash=7, unrelated=1)
 
 
 def make_steps():

@@ -2,7 +2,8 @@
  * one replaced. Several schedulers may have the same source. One that starts with an old file must
  * not undo what a newer file has brought. So it waits until the others have reported, and its file
  * takes effect only if none of them has a newer one. This is how people return to an earlier
- * version. */
+ * version. A file that is unrelated to the source's schedules waits in the same way, since it may
+ * be another team's file of the same name. */
 #include <stdlib.h>
 
 #include "broker/core/schedules/inner.h"
@@ -267,16 +268,18 @@ void core_on_schedule_file(struct core *core, const struct event *e)
     struct scheduler *before = find_scheduler(core, e->route);
     if (before && !list_empty(&before->waiting_link))
         reply_to_scheduler(core, before, MUSTER_ESTATE, "superseded by a newer request");
+    /* A file that was held back is the source's own once another scheduler has applied it. */
+    bool unrelated = e->schedule_file.unrelated && !(before && has_current_file(before));
     struct source *s = find_or_create_source(core, e);
     struct scheduler *r = s ? register_scheduler(core, e, s) : NULL;
     if (!r)
         return;
     uint64_t now = core_serving_ms(core);
-    bool replaced = !has_current_file(r) && count_files_newer_than(s, r->hash) < s->count;
+    bool outdated = !e->schedule_file.changed && count_files_newer_than(s, r->hash) < s->count;
     r->until = is_only_scheduler(core, r) ? now : now + core->options.lease_ms;
     if (r->until < core->schedules.files_from)
         r->until = core->schedules.files_from;
-    if (replaced && !e->schedule_file.changed && now < r->until)
+    if (!has_current_file(r) && (outdated || unrelated) && now < r->until)
         list_push_back(&core->schedules.readers_waiting, &r->waiting_link);
     else
         make_file_current_and_reply(core, r);

@@ -247,6 +247,7 @@ int take_schedule_file(struct translation *r)
     r->event->schedule_file.source = m->source;
     r->event->schedule_file.hash = m->hash;
     r->event->schedule_file.changed = m->changed != 0;
+    r->event->schedule_file.unrelated = m->unrelated != 0;
     return check_name(r, "source", m->source);
 }
 

@@ -23,7 +23,7 @@ static const struct option_row rows[] = {
     {"optional", OPTION_FLAG, NULL, "treat a missing or empty FILE as having no schedules",
      offsetof(struct scheduler_values, optional), 0, 0},
     {"force", OPTION_FLAG, NULL,
-     "apply FILE immediately, even if another scheduler has a newer version",
+     "apply FILE immediately, even if another scheduler has a newer or different file",
      offsetof(struct scheduler_values, force), 0, 0},
     {0},
 };

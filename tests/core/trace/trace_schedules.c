@@ -209,6 +209,7 @@ static void cmd_announce_file(struct trace *t, const struct command *c)
     e.schedule_file.source = slice_str(source ? source : "file");
     e.schedule_file.hash = strtoull(command_argument(t, c, 1), NULL, 16);
     e.schedule_file.changed = command_has_word(c, "changed");
+    e.schedule_file.unrelated = command_has_word(c, "unrelated");
     harness_step(&t->h, &e);
 }
 

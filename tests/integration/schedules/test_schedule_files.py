@@ -10,6 +10,7 @@ from lib.programs import save_atomically, wait_for
 READY = r"^muster scheduler: ready entries=(\d+)$"
 ENTRY = "{cron: '0 3 * * *', kind: work}"
 OLD = "is an old copy"
+UNRELATED = "choose another source with --source"
 HEARD = "another scheduler has an old copy of jobs.yaml"
 
 
@@ -27,13 +28,13 @@ class Host:
         text = f"{comment}schedules:\n{entries}" if names else "schedules: {}\n"
         save_atomically(self.file, text)
 
-    def start(self, *names):
+    def start(self, *names, options=()):
         """Starts the scheduler. If schedule names are given, the file is first rewritten with
         them."""
         if names:
             self.write_schedules(*names)
         self.program = self.test.cluster.start_muster(f"{self.name}-{next(self.starts)}",
-                                                      "scheduler", self.file)
+                                                      "scheduler", self.file, *options)
         self.program.wait_ready(READY)
 
     def log(self):
@@ -148,6 +149,13 @@ class Back(Files):
         self.assertEqual(set(self.sources_by_schedule()), {"a"})
         self.assertNotIn(OLD, self.one.log())
 
+    def test_a_rolling_restart_with_entirely_new_names(self):
+        self.start_old_and_new_hosts()
+        for host in (self.one, self.two):
+            self.assertEqual(host.program.stop(), 0)
+            host.start("x")
+        self.assertEqual(set(self.sources_by_schedule()), {"x"})
+
     def test_under_a_running_one(self):
         """When a running scheduler's file changes from A to B and back to A, the last version
         applies."""
@@ -160,6 +168,45 @@ class Back(Files):
         self.one.start()
         self.one.wait_log(OLD)
         self.assertEqual(set(self.sources_by_schedule()), {"a", "b"})
+
+
+class Teams(Files):
+    """Two teams have each called their file jobs.yaml."""
+
+    settings = {"restart-grace": "20s"}  # Every scheduler reconnects within this time.
+
+    def setUp(self):
+        super().setUp()
+        self.one.start("a", "b")
+        self.two.start("x")
+        self.two.wait_log(UNRELATED)
+
+    def test_the_second_file_never_applies_by_itself(self):
+        self.one.wait_log(HEARD)
+        events = (lambda: self.two.program.signal(signal.SIGHUP), self.cluster.restart_broker,
+                  lambda: self.two.write_schedules("y"), self.two.write_schedules)
+        for count, event in enumerate(events, 2):
+            event()
+            self.two.wait_log(UNRELATED, count)
+            self.assertEqual(set(self.sources_by_schedule()), {"a", "b"})
+
+    def test_the_ways_out(self):
+        self.two.program.stop()
+        self.two.start(options=["--source=theirs"])
+        self.assertEqual(self.sources_by_schedule(),
+                         {"a": "jobs.yaml", "b": "jobs.yaml", "x": "theirs"})
+        self.two.program.stop()
+        self.two.start("y", options=["--force"])
+        self.assertEqual(self.sources_by_schedule(), {"y": "jobs.yaml", "x": "theirs"})
+
+    def test_one_team_that_renames_everything(self):
+        self.one.write_schedules("x")
+        self.wait_for_schedules("x")
+        self.two.write_schedules("y")
+        self.wait_for_schedules("y")
+        self.one.program.stop()
+        self.one.start("y", "z")
+        self.assertEqual(set(self.sources_by_schedule()), {"y", "z"})
 
 
 class Others(Files):
