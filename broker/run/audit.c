@@ -64,3 +64,13 @@ void audit_handshake(void *user, const struct zap_refusal *refusal)
                          log_text("public_key", public_key), log_number("times", refusal->times),
                          log_text("text", refusal->reason)));
 }
+
+void audit_local_user(const struct local_user *user, uint64_t times)
+{
+    bool is_known = user->verdict == LOCAL_STRANGER;
+    log_write(LEVEL_WARN, "audit: connection refused",
+              LOG_FIELDS(log_text("user", is_known ? user->name : "unknown"),
+                         log_number("times", times),
+                         log_text("text", is_known ? "without keys, the broker " LOCAL_RULE
+                                                   : "cannot tell which user this is")));
+}

@@ -366,6 +366,16 @@ int muster_client_ready(muster_client_t *client, uint64_t timeout_ms,
     return error;
 }
 
+void client_fail_if_stranger(muster_client_t *handle)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return;
+    c->stranger_fails = true;
+    client_wake(c);
+    client_unlock(c);
+}
+
 bool client_reached_broker(muster_client_t *handle)
 {
     struct client *c;

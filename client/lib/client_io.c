@@ -202,6 +202,14 @@ static void take_batches(struct client *c, uint64_t now_ms)
 
 /* ---- turns ---- */
 
+/* Call with the lock held. */
+static void fail_routes_of_stranger(struct client *c)
+{
+    for (struct route *r = c->routes; r < c->routes + c->route_count; r++)
+        if (r->trouble == CONN_STRANGER && !r->welcomed)
+            client_core_fail(&r->core, MUSTER_EDENIED);
+}
+
 /* Updates what callers see of the routes. Call with the lock held. */
 static void show_routes(struct client *c)
 {
@@ -243,6 +251,8 @@ static void publish_progress(struct client *c, uint64_t now_ms)
 static void take_work(struct client *c, uint64_t now_ms)
 {
     client_lock(c);
+    if (c->stranger_fails)
+        fail_routes_of_stranger(c);
     show_routes(c);
     for (size_t i = 0; i < c->route_count && (c->stop || c->failed); i++)
         outbox_close_all(&c->routes[i].keyed);

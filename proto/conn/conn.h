@@ -33,6 +33,7 @@ enum conn_trouble {
     CONN_UNREACHABLE, /* nobody answers */
     CONN_SILENT,      /* somebody accepts the connection, but says nothing */
     CONN_HANDSHAKE,   /* somebody answers, with other keys */
+    CONN_STRANGER,    /* the broker has no keys, and refuses this user */
     CONN_DENIED       /* the broker answers, and refuses this key */
 };
 

@@ -21,7 +21,7 @@ foreach(name batch_alloc batch_op batch_copy batch_hold page_alloc)
 endforeach()
 
 include(preload.cmake)
-foreach(name count_malloc hold_sync page_size sleep_clock slow_writes wall_clock)
+foreach(name count_malloc hold_sync page_size sleep_clock slow_writes user_lookup wall_clock)
   muster_preload(${name})
 endforeach()
 
