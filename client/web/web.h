@@ -49,6 +49,7 @@ struct web {
     uint64_t hurry_ms;        /* see hurry(); 0: its timer is not set */
     uint64_t ticks;           /* since the start */
     bool key_rejected;        /* by the brokers, as last logged */
+    bool user_refused;        /* likewise, for its user */
     bool ending;              /* SIGTERM was received */
     uint64_t end_ms;          /* when a shutdown drops the open requests */
     struct overdue overdue;   /* for /metrics */

@@ -11,6 +11,7 @@
 #include "client/web/auth/signed_token.h"
 #include "client/web/events/events.h"
 #include "client/web/history/sampler.h"
+#include "client/web/http/connections.h"
 #include "client/web/http/query.h"
 #include "client/web/request/pending.h"
 #include "client/web/routes.h"
@@ -192,7 +193,9 @@ static void parse_and_serve_request(struct slice input)
 {
     char *lines[1 + EXCHANGE_HEADERS] = {read_line_substituting_tokens(&input)},
                     *address = lines[0];
-    struct exchange e = {.request = {.web = &web, .method = strsep(&address, " "), .name = ""}};
+    struct connection peer = {.user = {.verdict = LOCAL_ADMITTED}};
+    struct exchange e = {
+        .request = {.web = &web, .peer = &peer, .method = strsep(&address, " "), .name = ""}};
     for (size_t i = 0; i < EXCHANGE_HEADERS && input.len && *input.data != '\n'; i++)
         e.headers[i] = lines[1 + i] = read_line_substituting_tokens(&input);
     (void)fuzz_read_byte(&input);

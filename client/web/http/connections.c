@@ -77,3 +77,10 @@ void connections_close_stalled(struct list *peers, uint64_t idle_ms, uint64_t no
             connection_hang_up(p);
     }
 }
+
+const struct local_user *connection_user(struct connection *p)
+{
+    if (p->user.verdict != LOCAL_ADMITTED)
+        p->user = local_user_judge(p->fd);
+    return &p->user;
+}

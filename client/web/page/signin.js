@@ -1,10 +1,27 @@
 // The sign-in form, for a muster web with tokens. It exchanges a token for a session cookie.
+// Without tokens, a user who is not admitted sees the reason instead.
 
 import { callApi } from "./api.js";
 import { PageHeading, html } from "./parts.js";
+import { store } from "./store.js";
 import { useState } from "./vendor/hooks.js";
 
-export function SignIn() {
+/** Shows the text between backticks as code. @param {string} text */
+const withCode = (text) =>
+  text.split("`").map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
+
+/** The parts of the server's message are the problem, and the ways to solve it. */
+function Refusal() {
+  const [problem, ...remedies] = store.refusal.split("; ");
+  return html`
+    <${PageHeading} title="Access denied" />
+    <p>${problem}. To get in:</p>
+    <ul>${remedies.map((remedy) => html`<li>${withCode(remedy)}</li>`)}</ul>`;
+}
+
+export const SignIn = () => html`<${store.refusal ? Refusal : TokenForm} />`;
+
+function TokenForm() {
   const [failure, setFailure] = useState("");
   const submit = async (/** @type {any} */ event) => {
     event.preventDefault();

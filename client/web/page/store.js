@@ -32,7 +32,8 @@ const sources = new Map();
 
 export const store = {
   session: /** @type {Session | null} */ (null),
-  locked: false, // it wants a token
+  locked: false, // it wants a token, or another user
+  refusal: "", // why it wants another user
   stats: /** @type {Stats | null} */ (null),
   heard: 0, // when there was a pulse last
   away: 0, // since when there is none; 0: there is
@@ -352,7 +353,9 @@ async function loadSession() {
     store.session = await get("session");
     notifyWatchers();
   } catch (error) {
-    if (error instanceof Problem && error.status === 401) requireSignIn();
+    if (!(error instanceof Problem)) return;
+    if (error.status === 403 && error.code === "denied") store.refusal = error.message;
+    if (error.status === 401 || store.refusal) requireSignIn();
   }
 }
 

@@ -1,15 +1,13 @@
 """Tests the web page as people use it: on phones, by keyboard, on slow connections, in many
 windows, and while the broker is down."""
-import getpass
 import json
-import os
 import re
-import shutil
 
 from lib.cluster import ADDRESS
 from lib.main import main
+from lib.nginx import start_nginx
 from lib.page import PageCase
-from lib.programs import free_ports, wait_for
+from lib.programs import free_ports
 
 WRITTEN = {
     "markup": "</pre><img src=x onerror=hacked=1><script>hacked = 1</script>",
@@ -23,19 +21,13 @@ URL = "https://api.example.com/v2/customers/4711/invoices/2026-12/attachments"
 
 # The nginx configuration of docs/reference/http.md, for serving muster web under a path.
 NGINX = """
-user {user}; pid {folder}/nginx.pid; daemon off; master_process off; error_log stderr; events {{}}
-http {{
-    access_log off; {temporary}
-    server {{
-        listen {address};
-        location /ops/muster/ {{
-            proxy_pass {url}/;
-            proxy_http_version 1.1;
-            proxy_set_header Connection "";
-            proxy_set_header Host $http_host;
-            proxy_buffering off;
-        }}
-    }}
+listen {address};
+location /ops/muster/ {{
+    proxy_pass {url}/;
+    proxy_http_version 1.1;
+    proxy_set_header Connection "";
+    proxy_set_header Host $http_host;
+    proxy_buffering off;
 }}
 """
 
@@ -132,23 +124,8 @@ class Prefix(PageCase):
         super().start_web(f"--tokens={folder}/tokens", f"--public-url={self.address}", *flags,
                           **more)
 
-    def start_nginx(self):
-        program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
-        if not program:
-            self.skipTest("there is no nginx")
-        folder = self.cluster.folder
-        temporary = "".join(f"{what}_temp_path {folder}/{what};" for what in
-                            ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        (folder / "nginx.conf").write_text(NGINX.format(
-            user=getpass.getuser(), folder=folder, temporary=temporary, address=self.nginx,
-            url=self.url))
-        nginx = self.cluster.start("nginx", [program, "-p", folder, "-c", folder / "nginx.conf",
-                                             "-e", "stderr"])
-        wait_for(lambda: (folder / "nginx.pid").exists() or not nginx.alive(), "nginx serves")
-        self.assertTrue(nginx.alive(), nginx.log())
-
     def test_path_of_a_site(self):
-        self.start_nginx()
+        start_nginx(self, NGINX.format(address=self.nginx, url=self.url))
         job = self.submit("steps")
         self.wait_state(job, "running")
         self.url = self.address

@@ -1,7 +1,7 @@
 # Settings for muster-web; see "muster web" in muster(1). Commented-out lines show default values
 # or examples. Start the service with systemctl enable --now muster-web
 
-# Without tokens, the server accepts only local requests, and every local user has full access.
+# Without tokens, the server admits only its own user, root and the group muster, on this host.
 #listen: 127.0.0.1:7680
 
 # The broker's frontend, or a list of frontends for several brokers.
