@@ -12,6 +12,9 @@ extern const char *const socket_names[SOCKET_COUNT];
  * broker uses its own setting or default. */
 const char *address_choose_for_broker_socket(const struct up *up, enum broker_socket socket,
                                              char room[UP_ADDRESS_BYTES]);
+/* Whether the socket would have its default port, but is an abstract one because of
+ * up->tcp_obstacle. */
+bool address_falls_back_to_ipc(const struct up *up, enum broker_socket socket);
 /* Whether other hosts could connect to web. */
 bool address_of_web_is_public(const struct up *up);
 /* Returns the name of a broker socket that is configured with the address of web, or NULL. */

@@ -11,6 +11,7 @@
 #include "client/cli/up/supervise.h"
 #include "proto/base/os/notify.h"
 #include "proto/base/text/shell_word.h"
+#include "proto/conn/local_user.h"
 #include "proto/settings/setting_name.h"
 
 #define ROW(name, field, KIND, argument, help)                                                     \
@@ -116,6 +117,7 @@ static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool d
         .dev = dev,
         .config = {.path = given->config ? given->config : CONFIG_FILE_NAME,
                    .required = given->config != NULL},
+        .tcp_obstacle = local_user_find_obstacle(true),
         .lock_fd = -1,
         .listen_fd = -1,
         .stop_from = PART_COUNT,

@@ -22,10 +22,12 @@ int data_dir_claim(struct up *up);
 
 /* Returns `ret` with the path of a file in the directory. */
 const char *data_dir_file_path(const struct up *up, const char *name, char ret[PATH_MAX]);
+/* Returns `ret` with the path of the file that has the text of up->token. */
+const char *data_dir_plain_token_path(const struct up *up, char ret[PATH_MAX]);
 /* Returns `ret` with the path of the tokens file for web. */
 const char *data_dir_tokens_path(const struct up *up, char ret[PATH_MAX]);
-/* Whether web is to use the tokens in the data directory: other hosts can reach it, or
- * TOKEN_VARIABLE is set, and no `tokens` are configured. */
+/* Whether web is to use the tokens in the data directory. Unless `tokens` are configured, it does
+ * if other hosts can reach it, TOKEN_VARIABLE is set, or it cannot tell which user connects. */
 bool data_dir_provides_tokens(const struct up *up);
 /* Warns if the directory has a tokens file that web does not read. */
 void data_dir_warn_if_tokens_unused(const struct up *up);

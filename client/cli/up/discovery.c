@@ -60,23 +60,36 @@ static void save_last_frontend(const struct up *up, const char *frontend)
         dev_log(up, "warn", "cannot write " LAST_FRONTEND ": %s", strerror(errno));
 }
 
-void discovery_publish(const struct up *up, const char *frontend)
+/* Replaces the socket in *fd. */
+static void bind_name(int *fd, const char *prefix, const char *directory, const char *frontend)
 {
-    static int fd = -1;
     char label[LABEL_BYTES];
     struct sockaddr_un name = {.sun_family = AF_UNIX};
-    if (!up->dev && getpid() == 1)
-        format_label(UP_IN_CONTAINER, "/", label);
-    else
-        format_label(up->dev ? dev_prefix() : UP_IN_DIRECTORY, ".", label);
+    format_label(prefix, directory, label);
     size_t len = (size_t)snprintf(name.sun_path, sizeof name.sun_path, "%s%s", label, frontend);
     name.sun_path[0] = '\0';
-    if (fd >= 0)
-        (void)close(fd);
-    fd = len < sizeof name.sun_path ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
-    if (fd >= 0)
-        (void)!bind(fd, (struct sockaddr *)&name, (socklen_t)(sizeof name.sun_family + len));
-    if (up->dev && *frontend)
+    if (*fd >= 0)
+        (void)close(*fd);
+    *fd = len < sizeof name.sun_path ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
+    if (*fd >= 0)
+        (void)!bind(*fd, (struct sockaddr *)&name, (socklen_t)(sizeof name.sun_family + len));
+}
+
+bool discovery_serves_project(const struct up *up)
+{
+    return up->dev || address_falls_back_to_ipc(up, SOCKET_FRONTEND);
+}
+
+void discovery_publish(const struct up *up, const char *frontend)
+{
+    static int as_up = -1, as_dev = -1;
+    if (!up->dev && getpid() == 1)
+        bind_name(&as_up, UP_IN_CONTAINER, "/", frontend);
+    else if (!up->dev)
+        bind_name(&as_up, UP_IN_DIRECTORY, ".", frontend);
+    if (*frontend && discovery_serves_project(up))
+        bind_name(&as_dev, dev_prefix(), ".", frontend);
+    if (*frontend && up->dev)
         save_last_frontend(up, frontend);
 }
 

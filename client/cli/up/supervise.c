@@ -8,9 +8,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/cli/up/addresses.h"
 #include "client/cli/up/data_dir.h"
 #include "client/cli/up/dev.h"
 #include "client/cli/up/dev_log.h"
+#include "client/cli/up/discovery.h"
 #include "client/cli/up/part.h"
 #include "client/cli/up/part_args.h"
 #include "proto/base/compare.h"
@@ -37,9 +39,25 @@ static void stop_next_part_in_reverse(struct up *up)
         up->stop_from = PART_COUNT;
 }
 
+/* Says what up->tcp_obstacle has changed, if anything. */
+static void warn_of_tcp_obstacle(const struct up *up)
+{
+    char path[PATH_MAX], broker[3 * UP_ADDRESS_BYTES] = "";
+    bool token = up->own_tokens && !token_from_environment() && !address_of_web_is_public(up);
+    if (address_falls_back_to_ipc(up, SOCKET_FRONTEND) ||
+        address_falls_back_to_ipc(up, SOCKET_BACKEND))
+        (void)snprintf(broker, sizeof broker, "; the broker listens on %s, and for workers on %s",
+                       up->endpoints[SOCKET_FRONTEND], up->endpoints[SOCKET_BACKEND]);
+    if (up->tcp_obstacle && (token || *broker))
+        dev_log(up, "warn", "%s%s%s%s", up->tcp_obstacle, broker,
+                token ? "; the web page and the HTTP API require the token in " : "",
+                token ? data_dir_plain_token_path(up, path) : "");
+}
+
 static void announce_ready(struct up *up)
 {
     up->announced = true;
+    warn_of_tcp_obstacle(up);
     if (!part_is_wanted(up, PART_WORKER) && up->config.hashes[SECTION_WORKER])
         dev_log(up, "warn",
                 "no worker started: `worker` in %s has no `exec`, `serve` or `app`, and no COMMAND "
@@ -55,7 +73,8 @@ static void announce_ready(struct up *up)
         dev_print_env_variables(up);
     if (strcmp(up->endpoints[SOCKET_FRONTEND], MUSTER_DEFAULT_BROKER) != 0)
         cli_note(up->cli, "to use other muster commands%s, set MUSTER_BROKER=%s",
-                 up->dev ? " outside this directory" : "", up->endpoints[SOCKET_FRONTEND]);
+                 discovery_serves_project(up) ? " outside this directory" : "",
+                 up->endpoints[SOCKET_FRONTEND]);
 }
 
 /* Whether the later parts must wait for this one. */

@@ -79,7 +79,8 @@ struct up {
     int lock_fd;
     bool owns_data; /* until then, nothing may be written to the directory */
     bool stood_by;
-    int listen_fd; /* the socket that web takes over from PART_STANDBY, or -1 */
+    const char *tcp_obstacle; /* why the parts cannot tell which user connects over TCP, or NULL */
+    int listen_fd;            /* the socket that web takes over from PART_STANDBY, or -1 */
     /* The addresses from the parts' ready lines; "" until then. A restarted part gets the same
      * ports. */
     char endpoints[SOCKET_COUNT][UP_ADDRESS_BYTES], listen[UP_ADDRESS_BYTES], url[UP_ADDRESS_BYTES];
