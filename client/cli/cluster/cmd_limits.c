@@ -150,10 +150,10 @@ static int remove_unlisted_limits(const struct cli *cli, const struct msg *sets,
         if (!limited || has_same_scope_as_any(&set, sets, count))
             continue;
         status = ask_and_append_rows(cli, ask_limit_set(&set), removed);
+        char label[SCOPE_LABEL_BYTES];
+        scope_format((struct scope){set.kind, set.queue, set.each_group}, label);
         if (!status)
-            cli_remark(cli, "removed the limit for %s%s %.*s, which is not in the file",
-                       set.each_group ? "each group of " : "", set.kind.len ? "kind" : "queue",
-                       SLICE_FMT(set.kind.len ? set.kind : set.queue));
+            cli_remark(cli, "removed the limit for %s, which is not in the file", label);
     }
     json_decref(removed);
     json_decref(all);

@@ -95,16 +95,41 @@ static void parse_option(struct scope_file *f, const struct yaml_pair *pair,
         SCOPE_FAULT(f, value, "%s", why);
 }
 
+static struct msg new_message(struct scope scope)
+{
+    return (struct msg){.type = MSG_DEFAULTS_SET,
+                        .defaults_set = {.kind = scope.kind, .queue = scope.queue}};
+}
+
+static bool add_setting(struct msg *to, const char *name, const char *text)
+{
+    char why[DEFAULTS_WHY_SIZE];
+    enum job_option option = job_option_find(slice_str(name));
+    if (option == JOB_OPTIONS || !job_option_rows[option].defaults.bit)
+        return false;
+    if (text)
+        return defaults_parse_option(&to->defaults_set, option, text, false, why) == 0;
+    to->defaults_set.unset |= job_option_rows[option].defaults.bit;
+    return true;
+}
+
 static void parse_scope_defaults(struct scope_file *f, struct slice kind, struct slice queue,
                                  const struct yaml_node *map)
 {
-    struct msg m = {.type = MSG_DEFAULTS_SET, .defaults_set = {.kind = kind, .queue = queue}};
+    const struct scope scope = {.kind = kind, .queue = queue};
+    struct msg m = new_message(scope);
     struct yaml_pair option = {0};
     while (yaml_next_pair(&f->tree, map, &option))
         parse_option(f, &option, &m.defaults_set);
-    scope_file_add_message(f, map, &m);
+    scope_file_add_message(f, map, scope, &m);
 }
 
 const struct scope_form defaults_form = {
-    SECTION_DEFAULTS, "kinds: {KIND: {max_attempts: 5}}, queues: {QUEUE: {run_timeout: 5m}}",
-    parse_scope_defaults};
+    .section = SECTION_DEFAULTS,
+    .example = "kinds: {KIND: {max_attempts: 5}}, queues: {QUEUE: {run_timeout: 5m}}",
+    .parse_scope = parse_scope_defaults,
+    .applied = APPLIED_DEFAULTS,
+    .list_request = MSG_DEFAULTS,
+    .new_message = new_message,
+    .add_setting = add_setting,
+};

@@ -10,9 +10,54 @@
 #define MESSAGES_MAX DEFAULTS_MAX /* A broker keeps as many limits as defaults. */
 #define TWO_MAPS     "expected a %s file of the form %s"
 
-void scope_file_add_message(struct scope_file *f, const struct yaml_node *map,
+#define KIND_PREFIX       "kind "
+#define QUEUE_PREFIX      "queue "
+#define EACH_GROUP_PREFIX "each group of " QUEUE_PREFIX
+
+void scope_format(struct scope scope, char ret[SCOPE_LABEL_BYTES])
+{
+    const char *queue_prefix = scope.each_group ? EACH_GROUP_PREFIX : QUEUE_PREFIX;
+    (void)snprintf(ret, SCOPE_LABEL_BYTES, "%s%.*s", scope.kind.len ? KIND_PREFIX : queue_prefix,
+                   SLICE_FMT(scope.kind.len ? scope.kind : scope.queue));
+}
+
+/* Returns an empty slice if the label has another prefix. */
+static struct slice name_after(const char *prefix, const char *label)
+{
+    size_t len = strlen(prefix);
+    return strncmp(label, prefix, len) == 0 ? slice_str(label + len) : SLICE_EMPTY;
+}
+
+struct scope scope_parse(const char *label)
+{
+    struct slice with_groups = name_after(EACH_GROUP_PREFIX, label);
+    if (with_groups.len)
+        return (struct scope){.queue = with_groups, .each_group = true};
+    return (struct scope){.kind = name_after(KIND_PREFIX, label),
+                          .queue = name_after(QUEUE_PREFIX, label)};
+}
+
+static void add_settings_as_text(struct scope_file *f, const struct yaml_node *map,
+                                 struct scope scope)
+{
+    char label[SCOPE_LABEL_BYTES];
+    struct yaml_pair pair = {0};
+    json_t *texts = json_object();
+    int error = 0;
+    while (yaml_next_pair(&f->tree, map, &pair))
+        if (pair.value->kind == YAML_TEXT)
+            error |= json_object_set_new(texts, yaml_cstr(&f->tree, pair.key),
+                                         json_string(yaml_cstr(&f->tree, pair.value)));
+    scope_format(scope, label);
+    error |= json_object_set_new(f->settings, label, texts);
+    if (error && !yaml_faults_any(&f->faults))
+        SCOPE_FAULT(f, map, "out of memory");
+}
+
+void scope_file_add_message(struct scope_file *f, const struct yaml_node *map, struct scope scope,
                             const struct msg *message)
 {
+    add_settings_as_text(f, map, scope);
     if (f->count < MESSAGES_MAX)
         f->messages[f->count++] = *message;
     else if (!yaml_faults_any(&f->faults))
@@ -56,30 +101,50 @@ static void parse_kinds_and_queues(struct scope_file *f, const struct scope_form
     yaml_faults_sort(&f->faults);
 }
 
+static const char *path_of(const char *name)
+{
+    return strcmp(name, "-") == 0 ? "/dev/stdin" : name;
+}
+
+int scope_file_read(struct scope_file *f, const struct cli *cli, const char *name,
+                    const struct scope_form *form)
+{
+    char line[PATH_MAX + 1000];
+    int status = 0;
+    *f = (struct scope_file){.messages = calloc(MESSAGES_MAX, sizeof *f->messages),
+                             .settings = json_object()};
+    yaml_faults_init(&f->faults, FAULTS_MAX);
+    int error = f->messages && f->settings ? yaml_tree_read(&f->tree, path_of(name), &f->faults)
+                                           : MUSTER_ENOMEM;
+    if (!error)
+        parse_kinds_and_queues(f, form);
+    for (uint32_t i = 0; i < f->faults.count; i++) {
+        yaml_fault_print(&f->faults.list[i], path_of(name), line, sizeof line);
+        status = cli_error(cli, MUSTER_EINVAL, "%s", line);
+    }
+    if (!status && (error || yaml_faults_any(&f->faults)))
+        /* Any other error has added a fault. */
+        status = cli_error(cli, MUSTER_ENOMEM, "out of memory");
+    return status;
+}
+
+void scope_file_fini(struct scope_file *f)
+{
+    yaml_tree_fini(&f->tree);
+    yaml_faults_fini(&f->faults);
+    json_decref(f->settings);
+    free(f->messages);
+}
+
 int scope_file_read_and_send(struct cli *cli, const char *name, const struct scope_form *form,
                              bool replace, scope_send_fn *send)
 {
-    const char *path = strcmp(name, "-") == 0 ? "/dev/stdin" : name;
-    char line[PATH_MAX + 1000];
-    int status = 0;
-    struct scope_file f = {.messages = calloc(MESSAGES_MAX, sizeof *f.messages)};
-    yaml_faults_init(&f.faults, FAULTS_MAX);
-    int error = f.messages ? yaml_tree_read(&f.tree, path, &f.faults) : MUSTER_ENOMEM;
-    if (!error)
-        parse_kinds_and_queues(&f, form);
-    for (uint32_t i = 0; i < f.faults.count; i++) {
-        yaml_fault_print(&f.faults.list[i], path, line, sizeof line);
-        status = cli_error(cli, MUSTER_EINVAL, "%s", line);
-    }
-    if (!status && (error || yaml_faults_any(&f.faults)))
-        /* Any other error has added a fault. */
-        status = cli_error(cli, MUSTER_ENOMEM, "out of memory");
+    struct scope_file f;
+    int status = scope_file_read(&f, cli, name, form);
     if (!status && !f.count && !replace)
-        status = cli_error(cli, MUSTER_EINVAL, "%s: the file contains no %s", path,
+        status = cli_error(cli, MUSTER_EINVAL, "%s: the file contains no %s", path_of(name),
                            section_names[form->section]);
     status = status || !send ? status : send(cli, f.messages, f.count, replace);
-    yaml_tree_fini(&f.tree);
-    yaml_faults_fini(&f.faults);
-    free(f.messages);
+    scope_file_fini(&f);
     return status;
 }

@@ -58,12 +58,8 @@ static void schedule_restart_of_parts_from(struct up *up, enum part_id first)
         up->stop_from = first;
 }
 
-static void rerun_part_for_section(struct up *up, enum section section, enum part_id id)
+static void rerun_part(struct up *up, enum part_id id)
 {
-    const char *name = section_names[section];
-    if (!up->config.hashes[section])
-        dev_log(up, "warn", "the previous %s still apply; to remove them, write `%s: {}`", name,
-                name);
     up->parts[id].proven = false;
     part_stop(up, id);
 }
@@ -91,9 +87,9 @@ static void reload_and_apply_config(struct up *up)
             up->listen[0] = '\0';
     }
     if (before[SECTION_DEFAULTS] != up->config.hashes[SECTION_DEFAULTS])
-        rerun_part_for_section(up, SECTION_DEFAULTS, PART_DEFAULTS);
+        rerun_part(up, PART_DEFAULTS);
     if (before[SECTION_LIMITS] != up->config.hashes[SECTION_LIMITS])
-        rerun_part_for_section(up, SECTION_LIMITS, PART_LIMITS);
+        rerun_part(up, PART_LIMITS);
     for (struct part *p = up->parts; p < up->parts + PART_COUNT; p++) {
         if (p->state == PART_IDLE && !p->proven)
             p->state = PART_DUE;

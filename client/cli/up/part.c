@@ -215,6 +215,7 @@ void part_start(struct up *up, enum part_id id)
     if (err >= 0)
         (void)close(err);
     p->state = PART_STARTING;
+    p->had_section = p->had_section || up->config.hashes[rows[id].section];
     p->started_ms = clock_ms();
     p->pid = pid;
     if (id == PART_WORKER) {
@@ -328,9 +329,21 @@ uint64_t part_enforce_stop(struct up *up, enum part_id id)
     return p->due_ms;
 }
 
+/* If the file never had the section, the first run has removed all that there was to remove. */
+static void run_again(struct up *up, enum part_id id)
+{
+    struct part *p = &up->parts[id];
+    if (p->state != PART_IDLE)
+        part_stop(up, id); /* It may hang, or have read the old file. */
+    else if (p->had_section || up->config.hashes[rows[id].section])
+        p->state = PART_DUE;
+}
+
 void part_reload(struct up *up, enum part_id id)
 {
     struct part *p = &up->parts[id];
+    if (part_runs_once(id))
+        run_again(up, id);
     if (p->pid || p->proven)
         stale_settings_warn(&p->settings, &up->config, rows[id].section);
     if (rows[id].reloads && (p->state == PART_STARTING || p->state == PART_READY))

@@ -21,8 +21,8 @@ void part_stop(struct up *up, enum part_id id);
 /* Sends a stronger signal if the part has not stopped in time. Returns the clock_ms() by which to
  * call it again. */
 uint64_t part_enforce_stop(struct up *up, enum part_id id);
-/* Sends SIGHUP to the part, if it runs and has anything to reload. Warns about changed settings
- * that it does not reload. */
+/* Sends SIGHUP to the part, if it runs and has anything to reload, or repeats a part that runs
+ * once. Warns about changed settings that it does not reload. */
 void part_reload(struct up *up, enum part_id id);
 /* Decides whether a part that has exited is restarted. `status` is from waitpid(). */
 void part_on_exit(struct up *up, enum part_id id, int status);

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/cli/cluster/scope_file.h"
+#include "client/cli/cluster/scope_changes.h"
 #include "client/cli/program_exec.h"
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/data_dir.h"
@@ -166,22 +166,16 @@ static void add_muster_command(struct words *w, const struct up *up, const char 
     add_word(w, command);
 }
 
-static void add_set_replace_command(struct words *w, const struct up *up, const char *command)
+static const struct scope_form *scope_form_of(enum part_id id)
 {
-    add_muster_command(w, up, command);
-    add_word(w, "set");
-    add_word(w, "--replace");
-    add_option(w, "file", up->config.path);
+    return id == PART_LIMITS ? &limits_form : &defaults_form;
 }
 
-static void build_defaults_args(struct words *w, const struct up *up)
+static int apply_section(const struct up *up, const struct scope_form *form)
 {
-    add_set_replace_command(w, up, "defaults");
-}
-
-static void build_limits_args(struct words *w, const struct up *up)
-{
-    add_set_replace_command(w, up, "limit");
+    set_cli_broker_and_keys(up);
+    const char *path = up->config.hashes[form->section] ? up->config.path : NULL;
+    return scope_changes_apply(up->cli, path, form);
 }
 
 /* In production, a file that is missing or empty by mistake must not delete the schedules. */
@@ -213,10 +207,8 @@ bool part_is_wanted(const struct up *up, enum part_id id)
 {
     if (id == PART_STANDBY)
         return up->listen_fd >= 0;
-    if (id == PART_DEFAULTS)
-        return up->config.hashes[SECTION_DEFAULTS];
-    if (id == PART_LIMITS)
-        return up->config.hashes[SECTION_LIMITS];
+    if (id == PART_DEFAULTS || id == PART_LIMITS) /* A missing file is treated as for schedules. */
+        return up->dev || sections_are_used(&up->config.tree, SECTION_COUNT);
     if (id == PART_ALERTS) /* A developer's failures must not wake whoever is on call. */
         return !up->dev && up->config.hashes[SECTION_ALERTS];
     return id != PART_WORKER || up->app || up->options->app_listen ||
@@ -237,8 +229,7 @@ static bool dev_would_use_production_store(const struct up *up)
 int part_exec(struct up *up, enum part_id id)
 {
     static void (*const fill[PART_COUNT])(struct words *, const struct up *) = {
-        [PART_BROKER] = build_broker_args,       [PART_DEFAULTS] = build_defaults_args,
-        [PART_LIMITS] = build_limits_args,       [PART_WEB] = build_web_args,
+        [PART_BROKER] = build_broker_args,       [PART_WEB] = build_web_args,
         [PART_SCHEDULER] = build_scheduler_args, [PART_WORKER] = build_worker_args_and_env,
         [PART_ALERTS] = build_alerts_args,       [PART_STANDBY] = build_standby_args,
     };
@@ -256,6 +247,8 @@ int part_exec(struct up *up, enum part_id id)
         return up->dev ? job_lines_run(up->cli, up->url, up->code_broken)
                        : waiting_jobs_poll_forever(up->cli, part_is_wanted(up, PART_WORKER));
     }
+    if (id == PART_DEFAULTS || id == PART_LIMITS)
+        return apply_section(up, scope_form_of(id));
     fill[id](&w, up);
     return w.no_memory ? cli_error(up->cli, MUSTER_ENOMEM, "out of memory")
                        : program_exec(up->cli, w.list);
@@ -294,10 +287,8 @@ static void build_web_check_args(struct words *w, const struct up *up)
 int part_exec_check(struct up *up, enum part_id id)
 {
     static struct words w;
-    if (id == PART_DEFAULTS || id == PART_LIMITS)
-        return scope_file_read_and_send(up->cli, up->config.path,
-                                        id == PART_LIMITS ? &limits_form : &defaults_form, true,
-                                        NULL);
+    if ((id == PART_DEFAULTS || id == PART_LIMITS) && up->config.hashes[scope_form_of(id)->section])
+        return scope_file_read_and_send(up->cli, up->config.path, scope_form_of(id), true, NULL);
     if (id == PART_BROKER || id == PART_WORKER) {
         (id == PART_BROKER ? build_broker_args : build_worker_args_and_env)(&w, up);
         add_word(&w, "--only-check");

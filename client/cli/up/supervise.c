@@ -187,13 +187,8 @@ static void reload_parts(struct up *up)
         reread_config_stop_stale_parts(up);
     part_recheck_standby(up);
     data_dir_warn_if_tokens_unused(up);
-    for (enum part_id id = 0; id < PART_COUNT; id++) {
-        if (part_runs_once(id) && up->parts[id].state == PART_IDLE)
-            up->parts[id].state = PART_DUE;
-        else if (part_runs_once(id)) /* It may hang, or have read the old file. */
-            part_stop(up, id);
+    for (enum part_id id = 0; id < PART_COUNT; id++)
         part_reload(up, id);
-    }
 }
 
 static int open_signal_fd(void)

@@ -62,6 +62,7 @@ struct part {
     uint64_t backoff_ms;
     bool proven;           /* it has worked with its current settings */
     bool hurried;          /* it has been asked to stop more than once */
+    bool had_section;      /* muster.yaml had its section at one of its starts */
     struct relay out, err; /* `err` only for dev */
     struct started_settings settings;
 };

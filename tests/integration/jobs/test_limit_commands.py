@@ -183,7 +183,7 @@ class File(UpCase):
     def current_limits(self):
         return limits_by_target(self.json("limit", "list"))
 
-    def test_up_replaces_limits_before_its_worker_starts(self):
+    def test_up_applies_limits_before_its_worker_starts(self):
         self.save_file("app.py", APP % 1)
         up = self.start("up", *ANY_PORT)
         job = self.post_job()
@@ -205,7 +205,7 @@ class File(UpCase):
         self.wait_job_state(job, "completed")
         wait_for(lambda: self.current_limits() == {("q", False): (None, "1/1h", None)},
                  self.current_limits)
-        self.wait_printed(up, "removed the limit for kind work, which is not in the file")
+        self.wait_printed(up, "limits: kind work: setting concurrency to none")
 
     def test_dev_waits_for_a_correction_and_follows_the_file(self):
         self.save_file("muster.yaml", "limits: {kinds: {work: {burst: 5}}}\n")
@@ -215,8 +215,6 @@ class File(UpCase):
         self.wait_ready(dev)
         self.assertEqual(self.current_limits(), {("work", False): (5, None, None)})
         self.save_file("muster.yaml", "")
-        self.wait_printed(dev, "previous limits still apply; to remove them, write `limits: {}`")
-        self.save_file("muster.yaml", "limits: {}\n")
         wait_for(lambda: not self.current_limits(), self.current_limits)
 
 

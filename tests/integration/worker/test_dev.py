@@ -195,7 +195,7 @@ class Dev(UpCase):
         self.save_file("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
                        + SCHEDULE % "a")
         self.assert_within_a_second(lambda: self.schedule_names() == ["a"], "the corrected file")
-        self.wait_printed(dev, "the previous defaults still apply")
+        wait_for(lambda: options_of_new_job("work") == (5, 25), "no defaults")
         self.assertEqual(dev.stop(), 0)
 
     def test_beyond_the_limit_of_inotify(self):

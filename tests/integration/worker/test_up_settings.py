@@ -113,14 +113,14 @@ class Settings(UpCase):
                                                   {"REAL_MUSTER": str(bin_folder() / "muster")}))
 
     def test_parts_that_hang_during_a_reload_are_killed(self) -> None:
-        up = self.start_with_hanging("scheduler", "alerts", "defaults", "limit")
+        up = self.start_with_hanging("scheduler", "alerts")
         self.configure(alerts=ALERTS, defaults={}, limits={})
         up.signal(signal.SIGHUP)
         wait_for(lambda: not list(self.folder.glob("hang-*")), up.log)
         self.configure(defaults={"kinds": {"work": {"priority": 1}}}, limits={},
                        schedules={"hourly": {"every": "1h", "kind": "work"}})
         up.signal(signal.SIGHUP)
-        for part in "the scheduler", "muster alerts", "muster defaults", "muster limit":
+        for part in "the scheduler", "muster alerts":
             self.wait_printed(up, f"{part} did not stop in time; killing it")
         wait_for(lambda: "hourly" in json.dumps(self.call_api("schedules")), up.log)
         wait_for(lambda: self.call_api(f"jobs/{self.post_job()}")["priority"] == 1, up.log)

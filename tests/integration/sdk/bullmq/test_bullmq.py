@@ -6,7 +6,8 @@ import signal
 from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
-from lib.programs import alive, let_time_pass, wait_for
+from lib.programs import alive, bin_folder, let_time_pass, wait_for
+from lib.up import ANY_PORT
 
 REFUSED = {
     "FlowProducer": 'new FlowProducer({ connection }).add({ name: "x", queueName: "shop" })',
@@ -143,6 +144,24 @@ class Backend(BullmqCase):
         self.assertEqual((limited.tree(), limited.stop()), ([limited.pid], 0))
         self.start_worker(**token)
         self.await_notes("completed")
+
+    def test_the_global_concurrency_outlasts_a_deploy(self):
+        self.web.kill()
+        self.cluster.broker.kill()
+
+        def deploy(max_waiting):
+            (self.folder / "muster.yaml").write_text(
+                json.dumps({"limits": {"queues": {"shop": {"max_waiting": max_waiting}}},
+                            "web": {"tokens": f"{self.cluster.folder}/tokens"}}))
+            up = self.cluster.start(f"up{max_waiting}", [bin_folder() / "muster", "up",
+                                                         "--data=data", *ANY_PORT], cwd=self.folder)
+            self.url = up.wait_ready(r"^muster up: ready url=(\S+)$")[1]
+            return up
+        up = deploy(10)
+        self.evaluate("return queue.setGlobalConcurrency(3)")
+        up.stop()
+        deploy(20)
+        self.assertEqual(self.evaluate("return queue.getGlobalConcurrency()"), 3)
 
     def test_an_operators_rate_outlasts_the_limiter(self):
         self.muster("limit", "set", "--queue=shop", "--rate=500/s")
