@@ -258,7 +258,7 @@ class Production(UpCase):
         wait_for(lambda: self.status_of_queues() == 200, "the key works again")
 
     def test_settings_can_be_added_and_rolled_back(self):
-        self.save_file("releases/41/muster.yaml", re.search(r"`(\{limits: .*?)`", PAGE)[1])
+        self.save_file("releases/41/muster.yaml", re.search(r"`(\{schedules: .*?)`", PAGE)[1])
         self.deploy("42", "41")
         self.await_settings("42")
         self.deploy("41", "42")
