@@ -62,7 +62,7 @@ void harness_start(struct harness *h, const struct core_options *options,
 {
     struct store_options store = STORE_OPTIONS_DEFAULT;
     store.parked_age_ms = 180ull * 86400000; /* so that traces can let parked jobs age */
-    store.retain_age_ms = 3600000; /* so that tests see finished jobs go */
+    store.retain_age_ms = 3600000;           /* so that tests see finished jobs go */
     *h = (struct harness){.options = *options, .hooks = hooks, .ctx = ctx};
     h->options.ignored = hooks->ignored;
     h->options.ctx = ctx;

@@ -40,6 +40,8 @@ SHARE_HEADERS = ("broker/core",)
 HOOKS = "broker/core/hooks.h"
 # The tables of commands and routes: they call down into the subfolders, which use their parent.
 TABLES = ("client/cli/commands.c", "client/web/routes.c")
+# Other programs that call these functions get them from the C library.
+REPLACES_LIBC = "broker/accept.c"
 
 
 def lower_layers_by_layer():
@@ -100,9 +102,10 @@ def call_graph(tree):
     homes, wanted = collections.defaultdict(list), []
     _, text = output("nm", "-A", "-P", "-g", *source_of)
     for path, symbol, kind in re.findall(r"^(.+\.o): (\w+) (\w)", text, re.M):
-        if kind not in "Uwv":
+        is_defined = kind not in "Uwv"
+        if is_defined and source_of[path] != REPLACES_LIBC:
             homes[symbol].append(source_of[path])
-        elif symbol not in hooks:
+        elif not is_defined and symbol not in hooks:
             wanted.append((source_of[path], symbol))
     graph = collections.defaultdict(dict)
     for source, symbol in wanted:

@@ -10,7 +10,7 @@ await runInBrowser(address, async page => {
         await page.getByRole("heading", { level: 1, name: "Access denied" }).waitFor();
     }
     await page.getByText(`refuses the user ${user}`).waitFor();
-    assert.equal(await page.locator("main li").count(), 2);
+    await page.getByText("turn on tokens").waitFor();
     assert.match(await page.locator("main code").last().textContent(), RegExp(`muster ${user}$`));
     assert.deepEqual(await findAxeViolations(page), []);
 }, { expected: /status of 403/ });

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "client/cli/bench/bench.h"
+#include "proto/conn/local_user.h"
 
 #define START_MS      30000
 #define STOP_MS       10000
@@ -259,8 +260,10 @@ int bench_cluster_start_broker(struct bench_cluster *c)
     bool again = c->same_ports && c->frontend[0];
     char *frontend = again ? c->frontend : LOOPBACK_PORT;
     char *backend = again ? c->backend : LOOPBACK_PORT;
-    char *argv[] = {c->musterd, "--frontend",  frontend, "--backend", backend,
-                    "--feed",   LOOPBACK_PORT, "--data", data,        NULL};
+    /* The benchmark's own jobs need no protection, so it also runs where users cannot be told. */
+    char *insecure = local_user_find_obstacle(true) ? "--insecure" : NULL;
+    char *argv[] = {c->musterd,    "--frontend", frontend, "--backend", backend, "--feed",
+                    LOOPBACK_PORT, "--data",     data,     insecure,    NULL};
     double begun = bench_now();
     pid_t pid = spawn(c, argv, -1, &output);
     if (pid < 0)

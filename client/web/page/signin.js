@@ -4,6 +4,7 @@
 import { callApi } from "./api.js";
 import { PageHeading, html } from "./parts.js";
 import { store } from "./store.js";
+import { capitalize } from "./text.js";
 import { useState } from "./vendor/hooks.js";
 
 /** Shows the text between backticks as code. @param {string} text */
@@ -15,8 +16,8 @@ function Refusal() {
   const [problem, ...remedies] = store.refusal.split("; ");
   return html`
     <${PageHeading} title="Access denied" />
-    <p>${problem}. To get in:</p>
-    <ul>${remedies.map((remedy) => html`<li>${withCode(remedy)}</li>`)}</ul>`;
+    <p>${problem}.</p>
+    ${remedies.map((remedy) => html`<p>${withCode(capitalize(remedy))}.</p>`)}`;
 }
 
 export const SignIn = () => html`<${store.refusal ? Refusal : TokenForm} />`;

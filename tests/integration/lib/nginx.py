@@ -8,7 +8,7 @@ TEMPORARY = "client_body", "proxy", "fastcgi", "uwsgi", "scgi"
 
 
 def start_nginx(case, server, before=()):
-    """`server` is the content of its server block. `before` are words that go before the command."""
+    """`server` is the content of its server block. `before` goes before the command."""
     program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
     if not program:
         case.skipTest("there is no nginx")

@@ -178,6 +178,13 @@ class OtherSystems(UsersCase):
                 self.assert_start_refused(["inet_diag", "ipc://"],
                                           environment=self.cluster.lookup_settings(USER_LOOKUP=how))
 
+    def test_the_benchmark_needs_no_look_up(self):
+        for flags in [], ["--curve"]:
+            answer = self.cluster.run_command(
+                [bin_folder() / "muster", "bench", "--jobs=100", *flags],
+                environment=self.cluster.lookup_settings(USER_LOOKUP=WITHOUT_LOOKUP[0]))
+            self.assertEqual(answer.status, 0, answer)
+
     def test_insecure_admits_everybody_and_needs_no_look_up(self):
         self.cluster.start_broker(
             environment={**self.cluster.lookup_settings(USER_LOOKUP=WITHOUT_LOOKUP[0]),
