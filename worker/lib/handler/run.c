@@ -332,7 +332,7 @@ int muster_run_complete(muster_run_t *run, const void *result, size_t result_byt
     if (!job->result)
         return MUSTER_ENOMEM;
     memcpy(job->result, result, result_bytes);
-    secrets_mask(job->result, result_bytes);
+    secrets_mask_value(job->result, result_bytes);
     job->result_len = (uint32_t)result_bytes;
     return decide(run, OUTCOME_COMPLETED);
 }

@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "proto/base/compare.h"
+#include "proto/base/wire_read.h"
 
 #define MASK             '*'
 #define SECRETS_MAX      4u
@@ -69,4 +70,15 @@ void secrets_mask(void *data, size_t len)
     for (const struct secret *s = secrets.list; s < secrets.list + secrets.count; s++)
         for (size_t offset = 0; offset + BLOCK_BYTES <= s->len; offset += BLOCK_BYTES)
             mask_from_block(s, offset, data, end);
+}
+
+void secrets_mask_value(void *value, size_t len)
+{
+    uint8_t *start = value;
+    struct wire_reader reader = {slice_of(start, len)};
+    struct wire_token token;
+
+    while (secrets.enabled && wire_read(&reader, &token) == 0)
+        if ((token.kind == WIRE_STR || token.kind == WIRE_BIN) && token.bytes.len)
+            secrets_mask(start + (token.bytes.data - start), token.bytes.len);
 }

@@ -19,5 +19,7 @@ void secrets_add(struct slice secret);
 /* Overwrites secrets with asterisks, even if their end is missing. The length stays, so JSON,
  * msgpack and positions in a log remain valid. */
 void secrets_mask(void *data, size_t len);
+/* Masks only the strings of a msgpack value, because its small numbers look like digits. */
+void secrets_mask_value(void *value, size_t len);
 
 #endif

@@ -47,6 +47,20 @@ static void only_secrets_change(void **state)
     expect_masked("muster_" HALF "e...", "muster_" STARS "*...");
 }
 
+/* In msgpack, 0x93 begins an array of three, 0xd9 a string, and "d" is the number 100. */
+#define ARRAY_WITH(token)                                                                          \
+    "\x93\xd9\x47" token "\xd9\x27"                                                                \
+    "muster_" HALF "d"
+
+static void only_the_strings_of_a_result_change(void **state)
+{
+    char result[] = ARRAY_WITH(TOKEN);
+
+    (void)state;
+    secrets_mask_value(result, strlen(result));
+    assert_string_equal(result, ARRAY_WITH("muster_" STARS STARS));
+}
+
 static void a_secret_may_be_split_over_reads(void **state)
 {
     const size_t len = strlen(TEXT);
@@ -88,6 +102,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_secrets_change), /* adds the secrets for the others */
+        cmocka_unit_test(only_the_strings_of_a_result_change),
         cmocka_unit_test(a_secret_may_be_split_over_reads),
         cmocka_unit_test(a_secret_may_be_cut_by_a_limit),
     };
