@@ -196,6 +196,15 @@ def test_a_failure_changes_only_by_the_mask(configure, masking):
         assert describe(error) == [mask(text) for text in plain]
 
 
+@pytest.mark.parametrize("name", ["", "shop.tasks"])
+def test_a_filter_on_a_logger_masks_a_failure(configure, monkeypatch, name):
+    error = raise_and_catch()
+    configure(handler())
+    plain = describe(error)
+    monkeypatch.setattr(logging.getLogger(name), "filters", [mask_in_place])
+    assert describe(error) == [mask(text) for text in plain]
+
+
 def test_a_failure_that_cannot_be_masked_keeps_its_class_and_line(configure):
     configure(handler(Broken()))
     texts = describe(raise_and_catch())

@@ -141,7 +141,7 @@ def _describe_omission(error: Exception) -> str:
 # ---- failures ----
 
 def mask_failures_like(*logger_names: str) -> None:
-    """From now on, mask_failure() uses the handlers of these loggers."""
+    """From now on, mask_failure() uses the filters and handlers of these loggers."""
     _failure_loggers.update(logger_names)
 
 
@@ -149,6 +149,8 @@ def mask_failure(text: str) -> str:
     """Masks an error's message or traceback, without adding a formatter's time, level or JSON."""
     routes = {route: None for name in sorted(_failure_loggers) for route in _routes_of_logger(name)}
     try:
+        for logger in _loggers_with_filters():
+            text = _extract(_filtered_record(logger, text).getMessage(), default=text)
         for route in filter(_may_mask, routes):
             for handler in route:
                 text = _mask_with(handler, text)
@@ -164,11 +166,21 @@ class _Fields(dict[str, Any]):
         return 0
 
 
-def _mask_with(handler: logging.Handler, text: str) -> str:
+def _loggers_with_filters() -> list[logging.Logger]:
+    loggers = logging.root, *map(logging.root.manager.loggerDict.get, sorted(_failure_loggers))
+    return [logger for logger in loggers if isinstance(logger, logging.Logger) and logger.filters]
+
+
+def _filtered_record(filterer: logging.Filterer, text: str) -> logging.LogRecord:
+    """A filter may change a failure, but not drop it."""
     record = logging.root.makeRecord("muster", logging.ERROR, "", 0, _enclose(text), (), None)
     record.__dict__ = _Fields(vars(record))
-    verdict: Any = handler.filter(record)  # it may change a failure, but not drop it
-    formatted = handler.format(verdict if isinstance(verdict, logging.LogRecord) else record)
+    verdict: Any = filterer.filter(record)
+    return verdict if isinstance(verdict, logging.LogRecord) else record
+
+
+def _mask_with(handler: logging.Handler, text: str) -> str:
+    formatted = handler.format(_filtered_record(handler, text))
     text = _extract(formatted, default=formatted)
     if handler.formatter:  # some formatters mask only exceptions
         error = Exception(_enclose(text))
