@@ -13,6 +13,7 @@
 #include "proto/base/map.h"
 #include "proto/base/os/clock.h"
 #include "proto/conn/handshake.h"
+#include "proto/conn/transport.h"
 
 #define TRIAL_MS 10000
 
@@ -83,10 +84,15 @@ static bool sees_connections(void *context)
     return has_seen_connection;
 }
 
-bool user_check_start(void *context, user_refusal_fn *on_refusal)
+const char *user_check_start(user_refusal_fn *on_refusal)
 {
-    if (!sees_connections(context))
-        return false;
+    void *context = transport_context();
+    if (!context)
+        return transport_error_text(MUSTER_EIO);
+    bool works = sees_connections(context);
+    (void)zmq_ctx_term(context);
+    if (!works)
+        return "this build of libzmq, or this sandbox, does not allow the check";
     report = on_refusal;
-    return true;
+    return NULL;
 }

@@ -12,9 +12,9 @@
 /* Runs on libzmq's thread, for the refusals that are to be logged (refusals.h). */
 typedef void user_refusal_fn(const struct local_user *user, uint64_t times);
 
-/* Turns the check on. Call this before any socket is bound. Returns false if libzmq's connections
- * would bypass the check. */
-bool user_check_start(void *context, user_refusal_fn *on_refusal) MUSTER_MUSTCHECK;
+/* Turns the check on. Call this before any socket is bound. Returns NULL, or why the check would
+ * not work. */
+const char *user_check_start(user_refusal_fn *on_refusal) MUSTER_MUSTCHECK;
 /* For libzmq's thread. If it returns false, it has told the peer why. */
 bool user_check_admits(int fd);
 
