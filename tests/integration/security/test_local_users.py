@@ -71,6 +71,8 @@ class OverTcp(UsersCase):
         self.assertEqual(self.wait_state(job, "completed")["result"], STRANGER)
 
     def test_each_socket_refuses_a_peer_that_does_not_wait_for_the_greeting(self):
+        for user in MEMBER, STRANGER:  # A command retries while the user database is slow.
+            self.is_admitted(user)
         for name, kind in zip(SOCKETS, (b"DEALER", b"DEALER", b"SUB")):
             ready = zmtp.command(b"READY", zmtp.metadata(Socket_Type=kind))
             for user, reply in (STRANGER, b"\x05ERROR\x03400"), (MEMBER, b"\x05READY"):
