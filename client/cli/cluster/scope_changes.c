@@ -79,7 +79,7 @@ static muster_reply_t *ask(struct run *r, struct msg request)
     if (r->status)
         return NULL;
     int error = brokers_ask_one(r->cli->client, 0, &request, cli_timeout_ms(r->cli), &reply);
-    if (error == MUSTER_EDENIED && request.type == MSG_APPLIED)
+    if (error == MUSTER_EDENIED && reply && request.type == MSG_APPLIED)
         r->may_record = false;
     else if (error)
         r->status = cli_reply_error(r->cli, error, reply, r->section);
