@@ -79,7 +79,8 @@ enum cli_exit cli_exit_of(int error);
 
 /* Reads the keys for this run, if cli->secured is true afterwards. Returns 0 or the exit status. */
 int cli_curve(struct cli *cli, struct curve_client *ret);
-/* Refuses to leave cli->stopped_project. Returns 0, or the exit status after printing the error. */
+/* Fails if the project's `muster dev` has stopped. Returns 0, or the exit status after printing the
+ * error. */
 int cli_check_project(const struct cli *cli);
 /* Opens cli->client. Returns 0, or the exit status after printing the error. */
 int cli_open(struct cli *cli);

@@ -95,7 +95,7 @@ static int read_file(struct scheduler *s, struct entries *ret)
 }
 
 /* Another scheduler's file is in force. It may have arrived while this one was being sent. */
-static void tell_no_effect(struct scheduler *s)
+static void warn_file_ignored(struct scheduler *s)
 {
     char line[LINE_BYTES], host[HOST_BYTES] = "this host";
     (void)gethostname(host, sizeof host - 1);
@@ -131,7 +131,7 @@ static int publish_file(struct scheduler *s)
                  (uintmax_t)done.put, done.put == 1 ? "" : "s", (uintmax_t)done.changed,
                  (uintmax_t)done.deleted);
     else if (error == MUSTER_ESTATE)
-        tell_no_effect(s);
+        warn_file_ignored(s);
     else if (error != MUSTER_ECLOSED)
         tell(s, "error", why);
     return error;

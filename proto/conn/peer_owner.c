@@ -9,11 +9,12 @@
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include "proto/base/os/file.h"
 
 #define LOOPBACK_INDEX       1 /* of the interface, in every network namespace */
 #define DEFAULT_OVERFLOW_UID 65534
@@ -171,13 +172,9 @@ static unsigned long read_number(const char *path, int column, unsigned long oth
 {
     char line[80], *at = line;
     unsigned long number = otherwise;
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return otherwise;
-    if (fgets(line, sizeof line, file))
+    if (file_read_line(path, line, sizeof line))
         for (int i = 0; i <= column; i++)
             number = strtoul(at, &at, 10);
-    (void)fclose(file);
     return number;
 }
 

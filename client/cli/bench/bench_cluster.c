@@ -260,7 +260,7 @@ int bench_cluster_start_broker(struct bench_cluster *c)
     bool again = c->same_ports && c->frontend[0];
     char *frontend = again ? c->frontend : LOOPBACK_PORT;
     char *backend = again ? c->backend : LOOPBACK_PORT;
-    /* The benchmark's own jobs need no protection, so it also runs where users cannot be told. */
+    /* The benchmark's own jobs need no protection, so it also runs where users are unknown. */
     char *insecure = local_user_find_obstacle(true) ? "--insecure" : NULL;
     char *argv[] = {c->musterd,    "--frontend", frontend, "--backend", backend, "--feed",
                     LOOPBACK_PORT, "--data",     data,     insecure,    NULL};

@@ -75,8 +75,8 @@ struct up {
     bool dev;
     char *app; /* the worker's --app, or NULL */
     struct config_file config;
-    char *data;          /* absolute; with --only-check, as it was given, or NULL */
-    bool data_is_shared; /* it is the default of `muster up`, which is the same for all projects */
+    char *data;             /* absolute; with --only-check, as it was given, or NULL */
+    bool uses_default_data; /* that of `muster up`, which is the same for all projects */
     int lock_fd;
     bool owns_data; /* until then, nothing may be written to the directory */
     bool stood_by;

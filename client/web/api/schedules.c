@@ -360,8 +360,12 @@ void web_trigger(struct request *r)
 
 /* ---- pause and resume ---- */
 
-static void answer_pause_result(struct request *r, int error, const muster_reply_t *reply,
-                                bool paused)
+static bool is_pause(const struct request *r)
+{
+    return r->route->handle == web_schedule_pause;
+}
+
+static void answer_pause_result(struct request *r, int error, muster_reply_t *reply)
 {
     struct slice code = field_text(field_first_entry(reply), "code");
     if (!error && code.len)
@@ -373,18 +377,8 @@ static void answer_pause_result(struct request *r, int error, const muster_reply
     struct buf text;
     buf_init(&text, 512);
     (void)buf_printf(&text, "{\"name\":\"%s\",\"paused\":%s}\n", r->name,
-                     paused ? "true" : "false");
+                     is_pause(r) ? "true" : "false");
     http_answer(r, 200, "application/json", &text);
-}
-
-static void on_pause_reply(struct request *r, int error, muster_reply_t *reply)
-{
-    answer_pause_result(r, error, reply, true);
-}
-
-static void on_resume_reply(struct request *r, int error, muster_reply_t *reply)
-{
-    answer_pause_result(r, error, reply, false);
 }
 
 /* A token created with --manage-schedules may pause the schedules that it may delete. Returns false
@@ -410,18 +404,17 @@ static bool require_right_to_pause(struct request *r, const struct schedule_stat
 
 static void pause_or_resume_fetched(struct request *r, int error, muster_reply_t *reply)
 {
-    bool pauses = r->route->handle == web_schedule_pause;
     struct slice name = slice_str(r->name);
     struct schedule_status status;
     if (!schedule_parse_or_answer_error(r, error, reply, &status) ||
         !require_right_to_pause(r, &status))
         return;
     struct msg m = {.type = MSG_SCHEDULE_ACT};
-    m.schedule_act.action = pauses ? SCHEDULE_PAUSE : SCHEDULE_RESUME;
+    m.schedule_act.action = is_pause(r) ? SCHEDULE_PAUSE : SCHEDULE_RESUME;
     m.schedule_act.names = (struct strs){.items = &name, .count = 1};
     m.schedule_act.source = status.stored.source; /* another source may take the name meanwhile */
     struct ask a = ask_first(&m);
-    pending_ask(r, &a, pauses ? on_pause_reply : on_resume_reply);
+    pending_ask(r, &a, answer_pause_result);
 }
 
 void web_schedule_pause(struct request *r)
