@@ -121,6 +121,15 @@ def test_a_record_is_stored_as_a_handler_writes_it(configure, monkeypatch, root,
     assert lines == wanted
 
 
+def test_the_default_console_prints_nothing_that_the_application_masks(configure):
+    console = handler(kind=log_masks.DefaultConsole)
+    stored = configure(console, own=[handler(Masking())])
+    log_secret()
+    logging.getLogger("library").warning("send key=%s", SECRET)
+    assert stored == ["get key=***", "send key=***"]
+    assert console.stream.getvalue() == "send key=***\n"
+
+
 def test_a_handler_that_is_added_later(configure):
     lines = configure(later=[handler(filter=mask_in_place)])
     log_secret()

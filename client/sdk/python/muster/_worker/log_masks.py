@@ -62,6 +62,16 @@ class CopyingHandler(logging.Handler):
 class DefaultConsole(logging.StreamHandler):  # type: ignore[type-arg]
     """The handler that a worker gives the root logger if the application has not."""
 
+    def filter(self, record: logging.LogRecord) -> Any:
+        """Leaves a record to the application's own handlers if they may mask it."""
+        return not any(_may_mask(route) for route in _routes_of_logger(record.name)
+                       if route[0] is not self) and super().filter(record)
+
+    def format(self, record: logging.LogRecord) -> str:
+        """Without this handler, the application would not have written the record at all."""
+        text = super().format(record)
+        return text if _MARK in text else mask_failure(text)
+
 
 def observe_filters() -> None:
     """Notes what handlers' filters decide. Asked twice, one that counts would drop other lines."""
