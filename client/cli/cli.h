@@ -30,8 +30,8 @@ struct cli {
     const char *broker, *key, *server_key;
     bool broker_typed;        /* `broker` comes from --broker */
     const char *broker_of_up; /* of the only `muster up` here; "": it stands by; NULL: none */
-    /* the project whose `muster dev` has stopped, if `broker` is not that project's; or NULL */
-    const char *stopped_project;
+    /* the current project's directory, if `broker` may be another project's; or NULL */
+    const char *project_to_stay_in;
     bool secured; /* keys are used; known after cli_open() or cli_curve() */
     bool json, no_color, version, help;
     struct option_number timeout;
@@ -79,7 +79,7 @@ enum cli_exit cli_exit_of(int error);
 
 /* Reads the keys for this run, if cli->secured is true afterwards. Returns 0 or the exit status. */
 int cli_curve(struct cli *cli, struct curve_client *ret);
-/* Fails if the project's `muster dev` has stopped. Returns 0, or the exit status after printing the
+/* Fails if cli->broker may be another project's. Returns 0, or the exit status after printing the
  * error. */
 int cli_check_project(const struct cli *cli);
 /* Opens cli->client. Returns 0, or the exit status after printing the error. */

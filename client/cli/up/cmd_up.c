@@ -127,7 +127,7 @@ static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool d
         up.parts[id].out = (struct relay){.from = -1, .to = STDOUT_FILENO};
         up.parts[id].err = (struct relay){.from = -1, .to = STDERR_FILENO};
     }
-    cli->stopped_project = NULL; /* This command has a broker of its own. */
+    cli->project_to_stay_in = NULL; /* This command has a broker of its own. */
     (void)setenv(UNDER_UP_VARIABLE, up_command_name(&up), 1);
     notify_open();
     int status = check_args_and_prepare_start(&up, words, count);

@@ -129,11 +129,22 @@ static bool serves_default_port(const char *names, const char *label)
     return false;
 }
 
+static bool any_project_serves_default_port(const char *names)
+{
+    return serves_default_port(names, DEV_OF_ANY_USER) ||
+           serves_default_port(names, UP_IN_DIRECTORY);
+}
+
+/* Returns false if `muster dev` was never run there. One that could not start, as when another
+ * project had its ports, has left no address. */
 static bool read_last_frontend(const char *directory, char ret[UP_ADDRESS_BYTES])
 {
     char path[PATH_MAX + sizeof "/" LAST_FRONTEND];
     (void)snprintf(path, sizeof path, "%s/" LAST_FRONTEND, directory);
-    return is_own_file(path) && file_read_line(path, ret, UP_ADDRESS_BYTES);
+    if (!file_read_line(path, ret, UP_ADDRESS_BYTES))
+        (void)snprintf(ret, UP_ADDRESS_BYTES, MUSTER_DEFAULT_BROKER);
+    (void)snprintf(path, sizeof path, "%s/" DEV_DATA, directory);
+    return is_own_file(path);
 }
 
 /* A plain musterd names no project, so it counts as that of every project with its address. */
@@ -143,8 +154,7 @@ static bool may_use_default_broker(const char *names, const char *project, const
     format_label(UP_IN_DIRECTORY, project, own_up);
     if (serves_default_port(names, own_up))
         return true;
-    return address_has_default_broker_port(last) && !serves_default_port(names, DEV_OF_ANY_USER) &&
-           !serves_default_port(names, UP_IN_DIRECTORY);
+    return address_has_default_broker_port(last) && !any_project_serves_default_port(names);
 }
 
 /* Looks for the nearest project. Returns its directory if its `muster dev` has stopped and the
@@ -177,7 +187,10 @@ void discovery_find_broker(struct cli *cli, bool use_up)
     const char *names = text.error ? "" : (const char *)text.data;
     bool up_is_here = find(names, UP_IN_DIRECTORY, ".", &up);
     bool up_is_init = find(names, UP_IN_CONTAINER, "/", &up);
-    cli->stopped_project = find_nearest_dev(names, &dev);
+    cli->project_to_stay_in = find_nearest_dev(names, &dev);
+    if (!dev.count && up_is_here && up.count == 1 &&
+        !address_has_default_broker_port(up.frontend) && any_project_serves_default_port(names))
+        cli->project_to_stay_in = ".";
     buf_fini(&text);
     if (dev.count > 1)
         cli_remark(cli, "warning: more than one `muster dev` is running here, so the default "
@@ -188,6 +201,6 @@ void discovery_find_broker(struct cli *cli, bool use_up)
         cli->broker_of_up = up.frontend;
     if (use_up && cli->broker_of_up && up.count && !address_of_default_broker_is_in_use()) {
         cli->broker = up.frontend;
-        cli->stopped_project = NULL;
+        cli->project_to_stay_in = NULL;
     }
 }

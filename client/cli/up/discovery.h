@@ -12,7 +12,7 @@ void discovery_publish(const struct up *up, const char *frontend);
 bool discovery_serves_project(const struct up *up);
 /* Sets cli->broker to that of this user's nearest `muster dev` in or above the current directory.
  * Without one, sets cli->broker_of_up; with `use_up`, that becomes cli->broker, unless the usual
- * broker runs. Sets cli->stopped_project if the usual broker must not be used. */
+ * broker runs. Sets cli->project_to_stay_in if the usual broker must not be used. */
 void discovery_find_broker(struct cli *cli, bool use_up);
 
 #endif

@@ -104,6 +104,19 @@ class StoppedDev(Projects):
             self.assertEqual(self.call_api("jobs")["jobs"], [])
             other.stop()
 
+    def test_it_could_not_start(self):
+        self.start("dev", cwd=self.blog)
+        self.assertIn("is in use", self.error_in(self.shop, 1, "dev"))
+        self.assert_shop_is_refused()
+
+    def test_a_muster_up_beside_that_of_another_directory(self):
+        self.start("up", "--data=data", cwd=self.blog)
+        self.start("up", "--data=data", *ANY_PORT, cwd=self.shop)
+        own = re.search(r"--broker (\S+),", self.error_in(self.shop, 4, "submit", "work"))[1]
+        self.error_in(self.shop, 0, "submit", "work", "--broker", own)
+        self.assertEqual(len(self.call_api("jobs")["jobs"]), 1)
+        self.error_in(self.blog, 0, "queues")
+
     def test_what_names_a_broker_or_needs_none(self):
         self.start("dev", *ANY_PORT, cwd=self.shop).stop()
         self.start_musterd()
