@@ -11,6 +11,6 @@ await runInBrowser(address, async page => {
     }
     await page.getByText(`refuses the user ${user}`).waitFor();
     await page.getByText("turn on tokens").waitFor();
-    assert.match(await page.locator("main code").last().textContent(), RegExp(`muster ${user}$`));
+    assert.match(await page.locator("main code").last().textContent(), /-aG muster \$USER$/);
     assert.deepEqual(await findAxeViolations(page), []);
 }, { expected: /status of 403/ });

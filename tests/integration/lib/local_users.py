@@ -59,8 +59,9 @@ def reset_users():
 
 
 def follow_advice(refusal):
-    """Runs the command with which a refusal tells the user to join the group."""
-    shell(re.search(r"`(sudo groupadd .*?)`", refusal)[1].replace("sudo ", ""))
+    """Runs the command with which a refusal tells STRANGER to join the group."""
+    command = re.search(r"`(sudo groupadd .*?)`", refusal)[1].replace("sudo ", "")
+    shell(f"USER={STRANGER}; {command}")
 
 
 def as_user(name, groups="--clear-groups"):

@@ -18,7 +18,7 @@ from lib.released import LAST_RELEASE, unpack_commit_or_skip
 from lib.web import Answer, Connection, WebCase, read_routes
 
 REFUSED = f"muster web refuses the user {STRANGER}"
-WAYS_IN = ("its own user, root and the group muster", f"usermod -aG muster {STRANGER}", "tokens")
+WAYS_IN = ("its own user, root and the group muster", "usermod -aG muster $USER", "tokens")
 JOB = {"kind": "reset", "args": {"code": "sesame"}}
 TCP_REPAIR = 19  # A socket in this mode closes without telling its peer.
 SPOOLING_APP = """import muster
