@@ -204,8 +204,9 @@ static void send_changes_of_scope(struct run *r, const char *scope, json_t *chan
             !r->form->add_setting(&m, name, text))
             continue;
         any = true;
-        log_line("info", "%s: %s: setting %s to " SHOWN, r->section, scope, name,
-                 text ? text : "none");
+        const char *before = find_text(r->actual, scope, name);
+        log_line("info", "%s: %s: setting %s to " SHOWN " (was " SHOWN ")", r->section, scope, name,
+                 text ? text : "none", before ? before : "none");
     }
     muster_reply_t *reply = any ? ask(r, m) : NULL;
     muster_reply_destroy(&reply);
@@ -287,7 +288,7 @@ static int apply(struct cli *cli, const struct scope_form *form, json_t *file, b
                  "%s: without an admin key for all queues, every start and reload sets the whole "
                  "section, and removes nothing",
                  r.section);
-    if (has_section)
+    if (has_section || json_object_size(r.record))
         read_actual(&r);
     remove_dropped_scopes(&r, file);
     change_to(&r, file);

@@ -18,7 +18,7 @@ struct key_user {
 
 #define NEW_WORKER_KEY                                                                             \
     "create one with `muster keygen worker --role worker >> KEYS_FILE`, and set "                  \
-    "`key: worker.key` under `worker`"
+    "`key` under `worker` to the full path of worker.key"
 
 static const struct key_user clients = {
     .get_keys = config_file_client_keys,

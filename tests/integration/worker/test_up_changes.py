@@ -97,7 +97,7 @@ class Changes(ChangesCase):
             self.configure(limits=half)
             failed = self.start_without_waiting("up", "--data=data", *ANY_PORT)
             self.assertEqual(failed.wait(), 1)
-            self.assertIn("kind b: setting concurrency to 7", failed.log())
+            self.assertIn("kind b: setting concurrency to 7 (was ", failed.log())
 
         fail_half_way()
         self.deploy(**OLD)
