@@ -45,7 +45,8 @@ class Page(PairCase):
         self.sql("CREATE TABLE orders (id int, address text);"
                  "CREATE ROLE application; CREATE ROLE analyst")
         for block in self.code_blocks("sql"):
-            self.sql(block)
+            if not re.match("TRUNCATE|SELECT muster.take_over", block):  # These are for a copy.
+                self.sql(block)
         places = PLACE.findall(PAGE)
         self.assertEqual(len(places), 3)
         for statement in places:
