@@ -151,7 +151,7 @@ int peer_owner_find(int fd, uid_t *ret)
 
 /* A kernel without inet_diag answers as if every peer had closed, so the only way to find out is to
  * try a connection. One socket is enough for that, since it can connect to itself. */
-bool peer_owner_works_for_tcp(void)
+bool peer_owner_fails_for_tcp(void)
 {
     union address at = {.v4 = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof at.v4;
@@ -159,10 +159,11 @@ bool peer_owner_works_for_tcp(void)
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
-    bool works = !bind(fd, &at.any, size) && !getsockname(fd, &at.any, &size) &&
-                 !connect(fd, &at.any, size) && !peer_owner_find(fd, &owner) && owner == geteuid();
+    bool is_connected =
+        !bind(fd, &at.any, size) && !getsockname(fd, &at.any, &size) && !connect(fd, &at.any, size);
+    bool fails = is_connected && (peer_owner_find(fd, &owner) || owner != geteuid());
     (void)close(fd);
-    return works;
+    return fails;
 }
 
 /* ---- user namespaces ---- */
