@@ -11,6 +11,7 @@ for program in "$1"/muster*; do
     cat >"$2/$name" <<SCRIPT
 #!/bin/sh
 ulimit -v 15000000
+export MUSTERD_INSECURE=true # qemu cannot look up who connects
 exec ${QEMU:-qemu-aarch64-static} -0 $name "$(realpath "$2")/$name.arm64" "\$@"
 SCRIPT
     chmod +x "$2/$name"
