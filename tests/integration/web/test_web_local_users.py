@@ -38,7 +38,8 @@ class UsersCase(WebCase):
         """On a busy machine, the first answer of the user database may come too late."""
         super().start_web(*flags, **more)
         for user in MEMBER, STRANGER:
-            wait_for(lambda: "cannot tell" not in self.ask_as(user, "GET", "/v1/session").body, user)
+            wait_for(lambda: "cannot tell" not in self.ask_as(user, "GET", "/v1/session").body,
+                     f"a verdict on {user}")
 
     def ask_as(self, user, method, path, body=None, address=None, **headers):
         connection = Connection(*address or (self.host, self.port), timeout=60)
