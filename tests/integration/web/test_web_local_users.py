@@ -4,6 +4,7 @@ import json
 import os
 import pwd
 import re
+import shutil
 import signal
 import socket
 
@@ -14,7 +15,7 @@ from lib.main import main
 from lib.nginx import start_nginx
 from lib.page import run_browser_script, skip_without_browser
 from lib.programs import bin_folder, free_ports, wait_for
-from lib.released import LAST_RELEASE, unpack_commit_or_skip
+from lib.released import LAST_RELEASE, build_release, unpack_commit_or_skip
 from lib.web import Answer, Connection, WebCase, read_routes
 
 REFUSED = f"muster web refuses the user {STRANGER}"
@@ -99,6 +100,9 @@ class Users(UsersCase):
     def test_a_closed_socket_is_not_taken_for_one_of_root(self):
         self.submit_and_leave(STRANGER, socket.socket.close)
 
+    def test_even_the_servers_own_user_must_wait_for_the_response(self):
+        self.submit_and_leave(SERVICE, socket.socket.close)
+
     def test_a_listener_of_root_on_the_port_does_not_stand_in_for_the_peer(self):
         def vanish(peer):
             address = peer.getsockname()
@@ -161,6 +165,11 @@ class OtherSetUps(UsersCase):
         self.restart_web()
         self.assertEqual(self.cluster.muster_as(STRANGER, "queues").status, 0)
         self.assert_problem(self.ask_as(STRANGER, "GET", "/v1/jobs"), 403, "denied", REFUSED)
+
+    def test_a_command_of_the_last_release_is_refused_as_the_changelog_says(self):
+        old = shutil.copy(build_release(LAST_RELEASE) / "build/bin/muster", self.cluster.folder)
+        self.cluster.placed = lambda name, command: [*as_user(STRANGER), old, *command[1:]]
+        self.muster_soon("this is the backend address", "queues", status=5)
 
     def test_a_server_that_the_broker_refuses_says_so_and_lets_spools_keep_their_jobs(self):
         self.cluster.placed = lambda name, command: [*as_user(STRANGER), *command]
