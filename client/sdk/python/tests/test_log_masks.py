@@ -130,6 +130,12 @@ def test_the_default_console_prints_nothing_that_the_application_masks(configure
     assert console.stream.getvalue() == "send key=***\n"
 
 
+def test_a_mask_that_the_application_puts_on_the_default_console(configure):
+    stored = configure(handler(Masking(), kind=log_masks.DefaultConsole))
+    log_secret()
+    assert stored == ["get key=***"]
+
+
 def test_a_handler_that_is_added_later(configure):
     lines = configure(later=[handler(filter=mask_in_place)])
     log_secret()

@@ -68,7 +68,7 @@ class DefaultConsole(logging.StreamHandler):  # type: ignore[type-arg]
                        if route[0] is not self) and super().filter(record)
 
     def format(self, record: logging.LogRecord) -> str:
-        """Without this handler, the application would not have written the record at all."""
+        """Masks the line like a failure, since the application has no masks for its logger."""
         text = super().format(record)
         return text if _MARK in text else mask_failure(text)
 
@@ -90,12 +90,14 @@ def _filter_and_note(handler: logging.Handler, record: logging.LogRecord) -> Any
 def _choose_routes(record: logging.LogRecord) -> list[_Route]:
     """Returns the routes that may format the record, first those that may mask it."""
     routes = list(_routes_of_logger(record.name))
-    if any(map(_may_mask, routes)):
-        routes = [route for route in routes if not isinstance(route[0], DefaultConsole)]
+    masking = set(filter(_may_mask, routes))
+    if masking:
+        routes = [route for route in routes
+                  if route in masking or not isinstance(route[0], DefaultConsole)]
     # A job's log is as verbose as the logger, even if no handler is.
     level = max(record.levelno or 0, min(map(_level_of, routes), default=0))
     return sorted((route for route in routes if _level_of(route) <= level),
-                  key=lambda route: (not _may_mask(route), _level_of(route)))
+                  key=lambda route: (route not in masking, _level_of(route)))
 
 
 def _level_of(route: _Route) -> int:
