@@ -10,7 +10,7 @@
 #define IDENTITY_BYTES 112 /* two of them fit into an error message */
 
 struct origin {
-    uint64_t epoch; /* 0: there is no record */
+    uint64_t epoch; /* 0 if no broker has stored its origin */
     char identity[IDENTITY_BYTES];
 };
 
@@ -52,13 +52,10 @@ int origin_write(struct engine *e, struct commit_log *l)
 static int read_record(struct engine *e, void *origin)
 {
     struct origin *ret = origin;
-    struct slice key = slice_str(META_ORIGIN), value;
     struct dec d;
-    int error = engine_get(e, TABLE_META, key, &value);
+    int error = meta_open_row(e, META_ORIGIN, &d);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (!frame_open(TABLE_META, key, value, &d))
-        return MUSTER_EDAMAGED;
     ret->epoch = dec_u64(&d);
     struct slice identity = dec_rest(&d);
     snprintf(ret->identity, sizeof ret->identity, "%.*s", SLICE_FMT(identity));
