@@ -3,7 +3,8 @@
 
 #include <ctype.h>
 #include <string.h>
-#include <sys/stat.h>
+
+#include "proto/base/os/file.h"
 
 static bool is_name_character(char c)
 {
@@ -35,15 +36,7 @@ static bool contains_unquoted(const char *command, const char *part)
     return false;
 }
 
-static bool sh_is_bash(void)
-{
-    struct stat sh, bash;
-
-    return stat("/bin/sh", &sh) == 0 && stat("/bin/bash", &bash) == 0 && sh.st_dev == bash.st_dev &&
-           sh.st_ino == bash.st_ino;
-}
-
 bool shell_misreads_redirection(const char *command)
 {
-    return contains_unquoted(command, "&>") && !sh_is_bash();
+    return contains_unquoted(command, "&>") && !file_is_same("/bin/sh", "/bin/bash");
 }
