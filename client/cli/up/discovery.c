@@ -140,11 +140,13 @@ static bool any_project_serves_default_port(const char *names)
 static bool read_last_frontend(const char *directory, char ret[UP_ADDRESS_BYTES])
 {
     char path[PATH_MAX + sizeof "/" LAST_FRONTEND];
+    (void)snprintf(path, sizeof path, "%s/" DEV_DATA, directory);
+    if (!is_own_file(path))
+        return false;
     (void)snprintf(path, sizeof path, "%s/" LAST_FRONTEND, directory);
     if (!file_read_line(path, ret, UP_ADDRESS_BYTES))
         (void)snprintf(ret, UP_ADDRESS_BYTES, MUSTER_DEFAULT_BROKER);
-    (void)snprintf(path, sizeof path, "%s/" DEV_DATA, directory);
-    return is_own_file(path);
+    return true;
 }
 
 /* A plain musterd names no project, so it counts as that of every project with its address. */
