@@ -30,7 +30,7 @@ static const json_t *find_setting(const json_t *all, const char *scope, const ch
     return json_object_get(json_object_get(all, scope), name);
 }
 
-/* Returns NULL if there is no such setting. */
+/* Returns the setting's text, or NULL if it has none. */
 static const char *find_text(const json_t *all, const char *scope, const char *name)
 {
     return json_string_value(find_setting(all, scope, name));

@@ -11,7 +11,7 @@ def start_nginx(case, server, before=()):
     """`server` is the content of its server block. `before` goes before the command."""
     program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
     if not program:
-        case.skipTest("there is no nginx")
+        case.skipTest("nginx is not installed")
     folder = case.cluster.folder
     temporary = "".join(f"{what}_temp_path {folder}/{what};" for what in TEMPORARY)
     (folder / "nginx.conf").write_text(
