@@ -35,20 +35,20 @@ await runInBrowser(`http://127.0.0.1:${router.address().port}/jobs`, async (page
     };
     await lives(1);
 
-    // The page finds out by itself that new connections work.
+    // The button asks again at once. It is clicked during the outage, since it disappears as soon
+    // as the page reconnects. A hidden page does not ask by itself, so only the button can.
     silenceAllConnections();
     await alert.waitFor();
+    await page.evaluate(() =>
+        Object.defineProperty(document, "hidden", { value: true, configurable: true }));
+    await Promise.all([page.waitForRequest("**/v1/stats?*"),
+        page.getByRole("button", { name: "Try again" }).click()]);
+    await page.evaluate(() => delete document.hidden);
+
+    // The page finds out by itself that new connections work.
     away = false;
     await alert.waitFor({ state: "detached" });
     await lives(2);
-
-    // The user can also reconnect with the button.
-    silenceAllConnections();
-    await alert.waitFor();
-    away = false;
-    await page.getByRole("button", { name: "Try again" }).click();
-    await alert.waitFor({ state: "detached" });
-    await lives(3);
 
     // A slow connection is not given up again and again.
     const slow = await more(), failed = [];
