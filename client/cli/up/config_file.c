@@ -99,6 +99,11 @@ const char *config_file_web_public_url(const struct config_file *c)
     return config_file_env_or_value(c, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
 }
 
+const char *config_file_broker_key(const struct config_file *c)
+{
+    return config_file_env_or_value(c, SECTION_BROKER, "key", "MUSTERD_KEY");
+}
+
 void config_file_client_keys(const struct config_file *c, const struct cli *cli,
                              const char **ret_key, const char **ret_server_key)
 {

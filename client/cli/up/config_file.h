@@ -29,6 +29,8 @@ const char *config_file_env_or_value(const struct config_file *c, enum section s
 /* The same for two settings of muster web. */
 const char *config_file_web_tokens(const struct config_file *c);
 const char *config_file_web_public_url(const struct config_file *c);
+/* Returns the path of the broker's key file, or NULL. */
+const char *config_file_broker_key(const struct config_file *c);
 /* Sets the keys of the parts that are clients: the command's own, or else web's. */
 void config_file_client_keys(const struct config_file *c, const struct cli *cli,
                              const char **ret_key, const char **ret_server_key);

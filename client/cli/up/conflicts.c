@@ -119,8 +119,7 @@ static const char *compare_key_files(const struct up *up, const char *broker_key
 static const char *find_key_conflict(const struct up *up, const struct key_user *user)
 {
     const char *key, *server_key;
-    const char *broker_key =
-        config_file_env_or_value(&up->config, SECTION_BROKER, "key", "MUSTERD_KEY");
+    const char *broker_key = config_file_broker_key(&up->config);
     user->get_keys(&up->config, up->cli, &key, &server_key);
     if (!key)
         return broker_key ? user->missing : NULL;
