@@ -149,7 +149,7 @@ static int text_result(struct slice text, uint64_t total, bool cut, size_t max, 
         return MUSTER_ENOMEM;
     len = clean_text(text, copy, cut ? room + 1 - MARK_BYTES : room + 1);
     if (cut)
-        len += (size_t)snprintf(copy + len, MARK_BYTES, "\n[cut: the output had %llu bytes]",
+        len += (size_t)snprintf(copy + len, MARK_BYTES, CUT_NOTE_START "%llu" CUT_NOTE_END,
                                 (unsigned long long)total);
     wire_str(out, slice_of(copy, len));
     free(copy);

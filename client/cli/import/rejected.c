@@ -8,6 +8,7 @@
 #include "client/cli/import/import.h"
 #include "client/cli/jobs/job_batch_wait.h"
 #include "client/lib/reply_fields.h"
+#include "proto/base/text/clean.h"
 #include "proto/base/text/words.h"
 
 #define HEADER         "\xef\xbb\xbfline%cerror%crow\n"
@@ -173,7 +174,7 @@ static const char *why_result_unreadable(struct slice member)
 {
     struct slice text = field_text(member, "result");
     struct wire_token rejected = field_wire_token(field_value(member, "result"), "rejected");
-    if (text_contains(text, "[cut: the output had "))
+    if (cut_note_length(text))
         return "the result was truncated; return less data, or use a lower --rows";
     if (text_contains(text, "[not stored: "))
         return "the result was not stored; see the job's log";

@@ -8,6 +8,7 @@
 #include "client/lib/reply_fields.h"
 #include "client/web/celery/command_scope.h"
 #include "client/web/celery/data_keys.h"
+#include "proto/base/text/clean.h"
 #include "proto/base/text/words.h"
 #include "proto/json/json_scan.h"
 #include "proto/wire/map_writer.h"
@@ -156,26 +157,6 @@ static bool take_secret(struct slice *text, struct slice *ret_key, struct slice 
             return true;
     }
     return false;
-}
-
-static bool take_suffix(struct slice *text, const char *suffix)
-{
-    size_t len = strlen(suffix);
-    if (len > text->len || !slice_is(slice_of(text->data + text->len - len, len), suffix))
-        return false;
-    text->len -= len;
-    return true;
-}
-
-/* Returns the length of the note with which a worker ends a truncated result, or 0. */
-static size_t cut_note_length(struct slice text)
-{
-    struct slice rest = text;
-    if (!take_suffix(&rest, " bytes]"))
-        return 0;
-    while (rest.len && isdigit(rest.data[rest.len - 1]))
-        rest.len--;
-    return take_suffix(&rest, "\n[cut: the output had ") ? text.len - rest.len : 0;
 }
 
 /* Initializes `out` with the text, in which only the secrets differ. So JSON stays valid, and a

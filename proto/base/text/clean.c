@@ -1,6 +1,8 @@
 /* clean.c: removes NUL, control characters and invalid UTF-8. */
 #include "proto/base/text/clean.h"
 
+#include <ctype.h>
+
 #include "proto/base/text/text.h"
 #include "proto/base/text/utf8.h"
 
@@ -86,4 +88,23 @@ size_t clean_line(struct slice in, char *out, size_t out_size)
         at--;
     out[at] = 0;
     return at;
+}
+
+static bool take_suffix(struct slice *text, const char *suffix)
+{
+    size_t len = strlen(suffix);
+    if (len > text->len || !slice_is(slice_of(text->data + text->len - len, len), suffix))
+        return false;
+    text->len -= len;
+    return true;
+}
+
+size_t cut_note_length(struct slice text)
+{
+    struct slice rest = text;
+    if (!take_suffix(&rest, CUT_NOTE_END))
+        return 0;
+    while (rest.len && isdigit(rest.data[rest.len - 1]))
+        rest.len--;
+    return take_suffix(&rest, CUT_NOTE_START) ? text.len - rest.len : 0;
 }

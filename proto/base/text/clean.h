@@ -20,4 +20,10 @@ struct slice clean_character(struct slice *text);
  * beginning of `in`; 0 if there is none. */
 size_t clean_escape(struct slice in);
 
+/* A worker ends a result that exceeds max-payload with these two, and the output's size between. */
+#define CUT_NOTE_START "\n[cut: the output had "
+#define CUT_NOTE_END   " bytes]"
+/* Returns the length of that note at the end of the text, or 0 if there is none. */
+size_t cut_note_length(struct slice text);
+
 #endif
