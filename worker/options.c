@@ -13,12 +13,14 @@
 #include "proto/settings/setting_name.h"
 #include "worker/app/app.h"
 #include "worker/lib/cpu_count.h"
+#include "worker/process/shell.h"
 
 static const char about[] =
     "Runs jobs from a muster broker using local commands.\v"
     "For each job, the worker runs COMMAND with /bin/sh. The command reads the job's args as JSON "
     "from standard input, and its output is the result. If the args are a single string or number, "
-    "such as a file name, they are also passed in MUSTER_ARG. MUSTER_JOB_ID, MUSTER_KIND, "
+    "such as a file name, they are also passed in MUSTER_ARG, and a command that uses this "
+    "variable gets no input. MUSTER_JOB_ID, MUSTER_KIND, "
     "MUSTER_QUEUE, MUSTER_ATTEMPT, MUSTER_RUN_TIMEOUT_MS and MUSTER_TOKEN are set, as are "
     "MUSTER_META, MUSTER_SCHEDULE and MUSTER_NOMINAL_TIME where applicable. The worker's own "
     "MUSTER_TOKEN is passed as MUSTER_API_TOKEN. Exit status 0 completes the job, 75 runs it again "
@@ -30,7 +32,7 @@ static const char about[] =
     "TypeScript.\n\n"
     "Examples:\n"
     "  muster-worker --queue mail:3 --queue default --exec email.send=./send-mail\n"
-    "  muster-worker --no-stdin --exec 'compress=gzip -kf -- \"$MUSTER_ARG\"'\n\n"
+    "  muster-worker --exec 'compress=gzip -kf -- \"$MUSTER_ARG\"'\n\n"
     "After SIGTERM, running commands have until the drain timeout to finish, and all other jobs "
     "are returned to the broker. A second SIGTERM stops the worker immediately. SIGHUP replaces "
     "the --app and --serve processes to load new code.\n\n"
@@ -108,6 +110,28 @@ static void check_app(const struct config *c)
         program_exit_usage_error(&program, why);
 }
 
+/* The message names the kind instead of the command, which may contain a password. */
+static void check_shell(const char *name, const char *command)
+{
+    char path[PATH_MAX], why[NAME_MAX_BYTES + 200];
+
+    if (!shell_needs_bash(command) || shell_find_in_path("bash", path))
+        return;
+    (void)snprintf(why, sizeof why,
+                   "the command for %s uses &>, which needs Bash, but there is no bash in PATH; "
+                   "install it, or write `> FILE 2>&1` instead",
+                   name);
+    program_exit_usage_error(&program, why);
+}
+
+static void check_shells(const struct config *c)
+{
+    for (size_t i = 0; i < c->exec_count; i++)
+        check_shell(c->execs[i].kind, c->execs[i].command);
+    if (c->app)
+        check_shell("the application", c->app);
+}
+
 /* An application's hello may add to both, and is checked when it comes. */
 static void check_queues(struct config *c)
 {
@@ -131,6 +155,7 @@ void options_read(int argc, char **argv, struct config *ret)
     config_fini(&checked);
     check_keys(ret);
     check_app(ret);
+    check_shells(ret);
     check_queues(ret);
     if (!ret->exec_count && !ret->app && !ret->app_listen && !ret->app_fd)
         complain_of_no_command(file);

@@ -1,2 +1,2 @@
 # --exec: a command for each job.
-target_sources(muster_exec PRIVATE exec.c shell_syntax.c)
+target_sources(muster_exec PRIVATE exec.c)

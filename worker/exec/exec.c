@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -16,11 +15,9 @@
 #include "proto/base/os/thread.h"
 #include "proto/base/wire_read.h"
 #include "proto/json/json.h"
-#include "proto/settings/setting_name.h"
-#include "worker/exec/shell_syntax.h"
 #include "worker/job_io/capture.h"
+#include "worker/job_io/command_files.h"
 #include "worker/job_io/exec_outcome.h"
-#include "worker/job_io/exit_status.h"
 #include "worker/job_io/report_lines.h"
 #include "worker/lib/handler/pool.h"
 #include "worker/lib/handler/run.h"
@@ -36,7 +33,6 @@ struct exec {
     struct command *command;
     struct reaper_ends reaper;
     int cancel, in, out, err;
-    int watched_in;               /* the command's end of `in`, to see whether it was read */
     struct buf input, checkpoint; /* as JSON */
     struct slice arg;             /* the value of MUSTER_ARG; empty if it is unset */
     bool uses_arg;                /* the command's text mentions MUSTER_ARG */
@@ -58,7 +54,6 @@ static void close_all(struct exec *x)
 {
     reaper_close_fds(&x->reaper);
     close_fd(&x->in);
-    close_fd(&x->watched_in);
     close_fd(&x->out);
     close_fd(&x->err);
 }
@@ -206,6 +201,16 @@ static void write_input(struct exec *x)
         close_fd(&x->in); /* everything is written, or nobody reads; both are fine */
 }
 
+/* A command that takes its args from MUSTER_ARG would read them again only by accident, as ffmpeg
+ * does, which takes them for key presses. */
+static bool wants_input(const struct exec *x)
+{
+    if (!x->command->no_stdin || !x->arg.len)
+        return true;
+    return !x->uses_arg &&
+           !command_script_mentions_arg(x->command->text, run_current()->lane->kind);
+}
+
 /* Creates the pipes and has the command started. Returns 0, MUSTER_ECLOSED, or MUSTER_EIO with
  * errno. */
 static int start(struct exec *x)
@@ -216,15 +221,11 @@ static int start(struct exec *x)
     if (x->cancel >= 0 && make_child_pipe(&x->in, &theirs[0], true) &&
         make_child_pipe(&x->out, &theirs[1], false) &&
         make_child_pipe(&x->err, &theirs[2], false)) {
-        if (x->uses_arg && x->command->no_stdin)
-            close_fd(&x->in);
-        else
+        if (wants_input(x))
             write_input(x); /* usually this writes everything */
+        else
+            close_fd(&x->in);
         result = spawn(x, theirs);
-    }
-    if (x->uses_arg && x->written && !atomic_load(&x->command->warned_of_stdin)) {
-        x->watched_in = theirs[STDIN_FILENO];
-        theirs[STDIN_FILENO] = -1;
     }
     saved = errno;
     for (int i = 0; i < LAUNCH_FDS; i++)
@@ -407,7 +408,7 @@ static void could_not_start(struct exec *x, int err, int system_error)
     "the command exited with status 0 but left processes running, which were killed"
 
 /* The worker's log names the kind instead of the command, which may contain a password. */
-static void log_killed_leftovers(struct exec *x)
+static void log_killed_daemons(struct exec *x)
 {
     const struct command_host *host = x->command->host;
     char id[MUSTER_RUN_ID_BYTES], line[MESSAGE_MAX_BYTES];
@@ -420,47 +421,11 @@ static void log_killed_leftovers(struct exec *x)
     host->on_log(host->user, true, line);
 }
 
-static bool has_read_watched_input(const struct exec *x)
-{
-    int unread;
-
-    return x->watched_in >= 0 && ioctl(x->watched_in, FIONREAD, &unread) == 0 &&
-           (size_t)unread < x->written;
-}
-
-/* A command that has its args in MUSTER_ARG probably reads them again by accident. */
-static void warn_once_of_stdin(const struct exec *x)
-{
-    const struct command_host *host = x->command->host;
-    char id[MUSTER_RUN_ID_BYTES], line[MESSAGE_MAX_BYTES];
-
-    if (atomic_exchange(&x->command->warned_of_stdin, true))
-        return;
-    snprintf(
-        line, sizeof line,
-        "job %s (%s): the command uses $MUSTER_ARG but also read the args from standard "
-        "input, where programs such as ffmpeg take them for key presses; unless the command "
-        "needs that input, %s",
-        muster_run_id(x->run, id), x->command->kind,
-        flag_or_key("start the worker with --no-stdin", "set `no-stdin: true` under `worker`"));
-    host->on_log(host->user, true, line);
-}
-
-static void fail_misread_redirection(struct exec *x)
-{
-    exit_status_store_in_run(x->run, x->end.status);
-    exec_outcome_failed(x->run, &x->output, "needs_bash",
-                        "/bin/sh interprets &> as \"run in the background\", so the program was "
-                        "killed before it finished; wrap the command in bash -c '...'");
-}
-
 static void conclude(struct exec *x)
 {
     report_lines_repeat_warnings(&x->reports);
-    if (x->end.killed_leftovers)
-        log_killed_leftovers(x);
-    if (has_read_watched_input(x))
-        warn_once_of_stdin(x);
+    if (x->end.killed_leftovers && !x->end.killed_in_group)
+        log_killed_daemons(x);
     if (x->end.status)
         exec_stop_if_host_shuts_down(x->run, x->command, &x->end);
     if (!x->ended || x->end_unknown)
@@ -468,10 +433,8 @@ static void conclude(struct exec *x)
                             "the process supervising the command was killed");
     else if (x->end.error)
         could_not_start(x, MUSTER_EIO, x->end.error);
-    else if (x->end.killed_leftovers && shell_misreads_redirection(x->command->text))
-        fail_misread_redirection(x);
     else
-        exec_outcome(x->run, x->command, x->end.status, x->reports.snooze, &x->output);
+        exec_outcome(x->run, x->command, &x->end, x->reports.snooze, &x->output);
 }
 
 /* Starts the command; nothing is left of an earlier try. */
@@ -509,7 +472,6 @@ void exec_run(muster_run_t *run, void *user)
         .reaper = {-1, -1},
         .cancel = -1,
         .in = -1,
-        .watched_in = -1,
         .out = -1,
         .err = -1,
         .kill_ms = UINT64_MAX,
@@ -519,7 +481,7 @@ void exec_run(muster_run_t *run, void *user)
     buf_init(&x.input, INPUT_MAX);
     buf_init(&x.checkpoint, CHECKPOINT_MAX_BYTES * JSON_GROWTH);
     report_lines_init(&x.reports, run, &x.output.log);
-    x.uses_arg = shell_mentions_variable(x.command->text, "MUSTER_ARG");
+    x.uses_arg = command_text_mentions_arg(x.command->text);
     err = prepare(&x);
     x.arg = err ? SLICE_EMPTY : plain_arg(&x);
     if (err) {

@@ -1,6 +1,7 @@
 /* capture.c: keeps the beginning or the end of a stream, and converts it to a result. */
 #include "worker/job_io/capture.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -184,6 +185,19 @@ static bool is_meant_as_json(struct slice value)
            (last == '}' || last == ']' || json_is_unterminated(value));
 }
 
+/* Whether the output has become a number that is printed differently, as with the version 3.10. */
+static bool is_altered_number(struct slice output, struct slice value)
+{
+    struct buf printed;
+
+    if (!output.len || (!isdigit(*output.data) && *output.data != '-'))
+        return false;
+    buf_init(&printed, output.len);
+    bool is_altered = msgpack_to_json(value, &printed) || !slice_eq(buf_slice(&printed), output);
+    buf_fini(&printed);
+    return is_altered;
+}
+
 /* Tries to read it as JSON. Returns true if `out` has the value. Otherwise, if JSON was meant,
  * `why` says what is wrong. */
 static bool json_result(struct slice value, uint64_t total, bool cut, size_t max, struct buf *out,
@@ -193,6 +207,8 @@ static bool json_result(struct slice value, uint64_t total, bool cut, size_t max
     bool valid = !cut && json_to_msgpack_near((const char *)value.data, value.len, out, fault,
                                               sizeof fault) == 0;
 
+    if (valid && is_altered_number(value, buf_slice(out)))
+        return false;
     if (valid && out->len <= max) {
         snprintf(why, why_size, "%s", fault);
         return true;

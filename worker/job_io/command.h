@@ -34,8 +34,7 @@ struct command {
     const char *kind;                /* the first kind that uses the command; NULL: --app */
     const char *text;                /* passed to the shell */
     size_t number;                   /* the index in the supervisor's list of commands */
-    bool no_stdin;                   /* --no-stdin was given */
-    atomic_bool warned_of_stdin;     /* the log has suggested --no-stdin */
+    bool no_stdin;                   /* the setting no-stdin */
     atomic_uint failures;            /* failed starts since the last successful one */
     atomic_bool is_broken;           /* the command cannot be started, and this was logged */
     _Atomic uint64_t no_room_log_ms; /* no lack of room is logged before this */

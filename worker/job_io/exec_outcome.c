@@ -7,9 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
+#include "worker/job_io/command_files.h"
 #include "worker/job_io/exit_status.h"
 #include "worker/job_io/script_hints.h"
 #include "worker/lib/handler/pool.h"
@@ -17,34 +19,53 @@
 #define SHUTDOWN_WAIT_MS 1000u /* how long the worker's signal may follow a command's SIGTERM */
 #define SHUTDOWN_POLL_MS 10u
 
-/* Exit statuses with a special meaning. Others are failures with the code exit_N. */
-static const struct exit_row {
-    int status;
+#define STATUS_NOT_EXECUTABLE 126 /* from sh */
+#define STATUS_NOT_FOUND      127
+
+/* What the end of a command means for its job. */
+struct ending {
     enum outcome outcome;
-    const char *code; /* NULL: exit_N */
-} exit_table[] = {
-    {0, OUTCOME_COMPLETED, NULL},
-    {65, OUTCOME_PARKED, NULL},              /* EX_DATAERR: retrying cannot help */
-    {75, OUTCOME_SNOOZED, NULL},             /* EX_TEMPFAIL */
-    {78, OUTCOME_PARKED, NULL},              /* EX_CONFIG */
-    {126, OUTCOME_FAILED, "not_executable"}, /* sh: found, but cannot be executed */
-    {127, OUTCOME_FAILED, "not_executable"}, /* sh: not found */
+    const char *code;    /* NULL: exit_N */
+    const char *message; /* NULL: the command's last words */
 };
 
-/* For a wait status. */
-static const struct exit_row *row_for(int status)
-{
-    static const struct exit_row other = {-1, OUTCOME_FAILED, NULL};
+/* Exit statuses with a special meaning. */
+static const struct {
+    int status;
+    struct ending ending;
+} exit_table[] = {
+    {0, {.outcome = OUTCOME_COMPLETED}},
+    {EX_DATAERR, {.outcome = OUTCOME_PARKED}},
+    {EX_TEMPFAIL, {.outcome = OUTCOME_SNOOZED}},
+    {EX_CONFIG, {.outcome = OUTCOME_PARKED}},
+};
 
-    for (size_t i = 0; i < sizeof exit_table / sizeof *exit_table; i++)
-        if (WIFEXITED(status) && exit_table[i].status == WEXITSTATUS(status))
-            return &exit_table[i];
-    return &other;
-}
+static const struct ending failed = {.outcome = OUTCOME_FAILED};
+/* The broker gives the job to another worker. */
+static const struct ending not_started = {.outcome = OUTCOME_FAILED, .code = "not_executable"};
+static const struct ending work_killed = {
+    OUTCOME_PARKED, "background_killed",
+    "the command exited with status 0 but left processes running, which were killed; `wait` for "
+    "them before the command exits, or stop them"};
 
 bool exec_not_executable(int status)
 {
-    return row_for(status)->code;
+    return WIFEXITED(status) && (WEXITSTATUS(status) == STATUS_NOT_EXECUTABLE ||
+                                 WEXITSTATUS(status) == STATUS_NOT_FOUND);
+}
+
+static const struct ending *ending_of(const struct command *command,
+                                      const struct reaper_answer *end)
+{
+    if (end->killed_in_group)
+        return &work_killed;
+    if (exec_not_executable(end->status) &&
+        command_first_program_is_missing(command->text, run_current()->lane->kind))
+        return &not_started;
+    for (size_t i = 0; i < sizeof exit_table / sizeof *exit_table; i++)
+        if (WIFEXITED(end->status) && exit_table[i].status == WEXITSTATUS(end->status))
+            return &exit_table[i].ending;
+    return &failed;
 }
 
 /* For people: the command's last line, or how it ended. */
@@ -87,22 +108,18 @@ static void complete(muster_run_t *run, const struct command *command, const str
     buf_fini(&result);
 }
 
-/* It was not asked to stop, or how it ended counts anyway. */
-static void conclude(muster_run_t *run, const struct command *command, int status,
-                     struct snooze snooze, const char *message, const struct capture *output)
+static void fail_or_park(muster_run_t *run, const struct ending *ending, int status,
+                         const char *last_words)
 {
-    const struct exit_row *row = row_for(status);
-    char code[EXIT_TEXT_BYTES];
+    const char *message = ending->message ? ending->message : last_words;
+    char status_code[EXIT_TEXT_BYTES];
 
-    exit_status_format_error_code(status, code);
-    if (row->outcome == OUTCOME_COMPLETED)
-        complete(run, command, output);
-    else if (row->outcome == OUTCOME_SNOOZED)
-        run_snooze(run, snooze);
-    else if (row->outcome == OUTCOME_PARKED)
+    exit_status_format_error_code(status, status_code);
+    const char *code = ending->code ? ending->code : status_code;
+    if (ending->outcome == OUTCOME_PARKED)
         muster_run_park(run, code, message);
     else
-        muster_run_fail(run, row->code ? row->code : code, message, 0);
+        muster_run_fail(run, code, message, 0);
 }
 
 /* "1h30m" as people say it: "1 h 30 min". */
@@ -210,11 +227,13 @@ static bool is_failure(enum outcome outcome, enum job_stop stop)
     return outcome == OUTCOME_FAILED || outcome == OUTCOME_PARKED;
 }
 
-void exec_outcome(muster_run_t *run, struct command *command, int status, struct snooze snooze,
-                  const struct exec_output *output)
+void exec_outcome(muster_run_t *run, struct command *command, const struct reaper_answer *end,
+                  struct snooze snooze, const struct exec_output *output)
 {
+    const struct ending *ending = ending_of(command, end);
+    int status = end->status;
     enum job_stop stop = run_stop(run);
-    enum outcome outcome = row_for(status)->outcome;
+    enum outcome outcome = ending->outcome;
     bool counts = (outcome == OUTCOME_COMPLETED && stop != STOP_TIMEOUT) ||
                   (outcome == OUTCOME_SNOOZED && stop <= STOP_DRAIN);
     char message[MESSAGE_MAX_BYTES + 1];
@@ -232,14 +251,18 @@ void exec_outcome(muster_run_t *run, struct command *command, int status, struct
     describe(status, log, message, sizeof message);
     if (WIFEXITED(status) && outcome == OUTCOME_FAILED)
         script_hint_append(command->text, exec_not_executable(status), message, sizeof message);
-    if (exec_not_executable(status))
+    if (ending == &not_started)
         command_count_start_failure(command, true, message);
     else
         command_on_started(command);
 
     if (stop == STOP_TIMEOUT)
         capture_last_line(log, message, sizeof message);
-    if (counts || !exec_outcome_if_stopped(run, stop, "last line: ", message))
-        conclude(run, command, status, snooze, message, &output->head);
+    if (counts && outcome == OUTCOME_COMPLETED)
+        complete(run, command, &output->head);
+    else if (counts)
+        run_snooze(run, snooze);
+    else if (!exec_outcome_if_stopped(run, stop, "last line: ", message))
+        fail_or_park(run, ending, status, message);
     capture_fini(&text);
 }

@@ -9,17 +9,17 @@
 #include "worker/job_io/exec_output.h"
 #include "worker/lib/handler/run.h"
 
-/* Whether this is the wait status of a shell that could not execute its command. */
+/* Whether this is the wait status of a shell that could not execute a program. */
 bool exec_not_executable(int status);
 /* Whether this errno says that the machine has no process or descriptor left. */
 bool exec_is_shortage(int system_error);
 
 /* Logs why the result is not exactly what was written; does nothing if `why` is empty. */
 void exec_tell_near(const muster_run_t *run, const struct command *command, const char *why);
-/* Sets the outcome for a wait status, with the result, log and message from the command's output.
+/* Sets the outcome for how the command ended, with the result, log and message from its output.
  * The reason for which it was asked to stop matters, too. `snooze` counts if the status is 75. */
-void exec_outcome(muster_run_t *run, struct command *command, int status, struct snooze snooze,
-                  const struct exec_output *output);
+void exec_outcome(muster_run_t *run, struct command *command, const struct reaper_answer *end,
+                  struct snooze snooze, const struct exec_output *output);
 /* Fails the attempt for a reason other than the command's exit status, and logs its output. */
 void exec_outcome_failed(muster_run_t *run, const struct exec_output *output, const char *code,
                          const char *message);

@@ -1,12 +1,11 @@
 /* script_hints.c: finds out from the first bytes of a script why it could not be run. */
 #include "worker/job_io/script_hints.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/os/file.h"
 #include "proto/base/text/encoding_detect.h"
 
 #define HEAD_BYTES 256
@@ -35,37 +34,19 @@ static bool is_utf16_script(struct slice text)
     return strcmp(begin, "#!") == 0;
 }
 
-static bool read_script_head(struct script *s)
-{
-    int fd = open(s->path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-    struct stat info;
-    ssize_t n = -1;
-
-    if (fd < 0)
-        return false;
-    if (fstat(fd, &info) == 0 && S_ISREG(info.st_mode))
-        n = read(fd, s->text, HEAD_BYTES);
-    close(fd);
-    if (n < 0)
-        return false;
-    s->text[n] = 0;
-    s->line = slice_of(s->text, (size_t)n);
-    return true;
-}
-
 static bool read_shebang_and_encoding(struct script *s, const char *path)
 {
     const uint8_t *end;
     const char *other;
-    size_t whole;
 
     *s = (struct script){.path = path};
-    if (!read_script_head(s))
+    ssize_t whole = file_read_start(path, s->text, sizeof s->text);
+    if (whole < 0)
         return false;
-    whole = s->line.len;
+    s->line = slice_of(s->text, (size_t)whole);
     other = encoding_check_and_skip_bom(&s->line);
     s->utf16_message = is_utf16_script(s->line) ? other : NULL;
-    s->has_bom = s->line.len < whole;
+    s->has_bom = s->line.len < (size_t)whole;
     end = memchr(s->line.data, '\n', s->line.len);
     if (end)
         s->line.len = (size_t)(end - s->line.data);

@@ -18,14 +18,15 @@
 #include "proto/base/err.h"
 #include "worker/process/no_shell.h"
 #include "worker/process/raw_syscall.h"
+#include "worker/process/shell.h"
 
 #define STACK_BYTES 65536u
 #define EXTRA_FD    3
 #define MASK_BYTES  8u /* size of the kernel's signal mask */
 
 struct start {
-    const char *command;
-    char *const *words, *const *environment;
+    const struct launch_plan *plan;
+    char *const *environment;
     int streams[LAUNCH_STREAMS];
     int fd3; /* becomes descriptor 3; -1: none */
     pid_t parent;
@@ -35,17 +36,30 @@ struct start {
  * allocate. */
 static const char *error_texts[ELIBBAD + 1];
 
+static struct launch_plan make_plan(const struct launcher *l, const char *command)
+{
+    bool in_bash = shell_needs_bash(command);
+
+    return (struct launch_plan){
+        .words = no_shell_split_simple_exec(command),
+        .shell = in_bash ? l->bash : "/bin/sh",
+        .shell_words = {in_bash ? "bash" : "sh", shell_has_several_lines(command) ? "-ec" : "-c",
+                        (char *)(uintptr_t)command, NULL},
+    };
+}
+
 int launcher_init(struct launcher *l, const char *const *commands, size_t count)
 {
     for (int error = 0; error <= ELIBBAD; error++)
         error_texts[error] = strerror(error);
-    l->commands = commands;
+    (void)shell_find_in_path("bash",
+                             l->bash); /* the settings are refused if it is needed in vain */
     l->count = count;
-    l->words = calloc(count + 1, sizeof *l->words);
-    if (!l->words)
+    l->plans = calloc(count + 1, sizeof *l->plans);
+    if (!l->plans)
         return MUSTER_ENOMEM;
     for (size_t i = 0; i < count; i++)
-        l->words[i] = no_shell_split_simple_exec(commands[i]);
+        l->plans[i] = make_plan(l, commands[i]);
     return environment_init(&l->environment);
 }
 
@@ -65,7 +79,7 @@ static int exec_command(void *arg)
 {
     static const uint64_t no_signals;
     const struct start *s = arg;
-    char *const shell[] = {"sh", "-c", (char *)(uintptr_t)s->command, NULL};
+    const struct launch_plan *plan = s->plan;
     long error;
 
     (void)raw_syscall(SYS_setpgid, 0, 0, 0, 0);
@@ -80,12 +94,13 @@ static int exec_command(void *arg)
     else if (s->fd3 >= 0)
         (void)raw_syscall(SYS_dup3, s->fd3, EXTRA_FD, 0, 0);
     (void)raw_syscall(SYS_rt_sigprocmask, SIG_SETMASK, (long)&no_signals, 0, MASK_BYTES);
-    if (s->words)
-        (void)raw_execve(s->words[0], s->words, s->environment);
+    if (plan->words)
+        (void)raw_execve(plan->words[0], plan->words, s->environment);
     /* The shell also gets a program that could not be executed directly: it says why, and it runs
      * scripts without #!. */
-    error = -raw_execve("/bin/sh", shell, s->environment);
-    write_stderr("/bin/sh cannot be executed: ");
+    error = -raw_execve(plan->shell, plan->shell_words, s->environment);
+    write_stderr(plan->shell);
+    write_stderr(" cannot be executed: ");
     write_stderr(error <= ELIBBAD ? error_texts[error] : "unknown error");
     write_stderr("\n");
     return 127;
@@ -104,8 +119,7 @@ pid_t launch_command(struct launcher *l, size_t index, const struct job_env *job
         errno = EINVAL;
         return -1;
     }
-    start.command = l->commands[index];
-    start.words = l->words[index];
+    start.plan = &l->plans[index];
     start.environment = environment_for_job(&l->environment, job);
     start.fd3 = *job->serve ? -1 : l->reports;
     if (*job->channel)

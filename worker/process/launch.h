@@ -2,6 +2,7 @@
 #ifndef WORKER_PROCESS_LAUNCH_H
 #define WORKER_PROCESS_LAUNCH_H
 
+#include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -11,10 +12,17 @@
 /* Standard input, output and error, and optionally a file with the checkpoint or a channel. */
 enum { LAUNCH_STREAMS = 3, LAUNCH_CHECKPOINT = 3, LAUNCH_CHANNEL = 3, LAUNCH_FDS };
 
+/* How a command is executed. */
+struct launch_plan {
+    char **words; /* if it needs no shell, otherwise NULL */
+    const char *shell;
+    char *shell_words[4]; /* name, options, command and NULL */
+};
+
 struct launcher {
-    const char *const *commands;
-    char ***words; /* per command: its words if it needs no shell, otherwise NULL */
+    struct launch_plan *plans; /* per command */
     size_t count;
+    char bash[PATH_MAX];
     int reports; /* the pipe that commands of --exec get as descriptor 3 */
     struct environment environment;
 };

@@ -45,6 +45,21 @@ int file_read(const char *path, struct buf *out)
     return error;
 }
 
+ssize_t file_read_start(const char *path, char *ret, size_t ret_size)
+{
+    struct stat info;
+    if (stat(path, &info) || !S_ISREG(info.st_mode))
+        return -1;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return -1;
+    ssize_t len = read(fd, ret, ret_size - 1);
+    (void)close(fd);
+    if (len >= 0)
+        ret[len] = 0;
+    return len;
+}
+
 /* A disk that refuses this file refuses the data too, and that is the error to report. */
 static void hide_from_git(const char *directory)
 {

@@ -217,7 +217,7 @@ class Contract(Case):
     def test_what_is_left_in_the_background(self):
         """A handler that has ended has ended, whatever it leaves; what it leaves ends as well."""
         self.cluster.start_worker(kinds={"fork": "sleep 1000 & echo $! >left.pid; echo done"})
-        self.assertEqual(self.done("fork")["result"], "done")
+        self.assertEqual(self.done("fork", status=1)["error"]["code"], "background_killed")
         pid = int((self.cluster.folder / "left.pid").read_text())
         wait_for(lambda: not pathlib.Path(f"/proc/{pid}").exists(), "the rest of the group ended")
 

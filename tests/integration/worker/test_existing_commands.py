@@ -1,14 +1,13 @@
-"""Commands that were not written for muster: their argument, their output, and their background
-processes."""
+"""Commands that were not written for muster: their argument, their shell, their output, and their
+background processes."""
 import functools
 import json
 import os
-import re
 import timeit
 
 from lib.cluster import SMALL_PAYLOAD, Case
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import bin_folder, wait_for
 
 KILLED = "left processes running, which were killed"
 SECRET = """'{"token": "secret"}'"""
@@ -17,12 +16,24 @@ SECRET = """'{"token": "secret"}'"""
 class CommandCase(Case):
     settings = SMALL_PAYLOAD
 
+    def write(self, name, text, mode=0o755):
+        path = self.cluster.folder / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_bytes(text.encode())
+        path.chmod(mode)
+
     def run_each(self, commands, *flags):
         """Runs one attempt of each command, all at once, and returns the jobs."""
         kinds = {f"k{number}": command for number, command in enumerate(commands)}
-        self.worker = self.cluster.start_worker(kinds=kinds, slots=len(kinds))
+        home = self.cluster.folder / "home"
+        self.worker = self.cluster.start_worker(kinds=kinds, slots=len(kinds), environment={
+            "HOME": str(home), "PATH": f"{home}:{os.environ['PATH']}"})
         jobs = [self.submit(kind, "--max-attempts", "1", *flags) for kind in kinds]
         return [self.wait_state(job, "completed", "parked") for job in jobs]
+
+    def results(self, commands, *flags):
+        return {command: job.get("result")
+                for command, job in zip(commands, self.run_each(commands, *flags))}
 
     def log(self, job):
         return self.muster("logs", job["id"]).out
@@ -51,38 +62,128 @@ class Argument(CommandCase):
 
 
 class StandardInput(CommandCase):
-    KINDS = {"both": 'echo "$MUSTER_ARG:$(cat)"', "input": 'echo "$MUSTER_ARGS:$(cat)"'}
+    READS = 'echo "<$(cat)>"'
+    SCRIPT = f"#!/bin/sh\n: $MUSTER_ARG\n{READS}\n"
 
-    def result(self, kind, args="quiz"):
-        return self.json("submit", kind, json.dumps(args), "--wait")["result"]
+    def test_a_command_or_script_that_mentions_the_variable_gets_none(self):
+        for name in "run", "home/tool", "my scripts/run", "kinds/k0":
+            self.write(name, self.SCRIPT)
+        self.write("not-executable", self.SCRIPT, mode=0o644)
+        self.write("plain.sh", self.SCRIPT.removeprefix("#!"), mode=0o644)
+        self.write("no-shebang", f"{self.READS}\n{'#' * 100000}\n: $MUSTER_ARG\n")
+        commands = [
+            "kinds/$MUSTER_KIND", f': "$MUSTER_ARG"; {self.READS}', "./run", "exec ./run --fast",
+            "sh not-executable", "sh plain.sh", "./no-shebang", "tool", "timeout 9 tool", "~/tool",
+            '"$HOME/tool"', "${HOME}/tool 2>&1", "'my scripts/run'", "my\\ scripts/run",
+            "cd home && ./tool", "cd / && cd ~/ && ./tool", "A=1 ./run|cat", "(./run)",
+            "bash -o pipefail -c './run | cat'", "# it's late\nnice \\\n  ./run\n"]
+        self.assertEqual(self.results(commands, '"quiz"'), dict.fromkeys(commands, "<>"))
 
-    @staticmethod
-    def warned_kinds(worker):
-        worker.stop()
-        return re.findall(r"job \w+ \((\S+)\): .* start the worker with --no-stdin", worker.log())
+    def test_other_commands_get_the_args(self):
+        self.write("reads", f"#!/bin/sh\n: $MUSTER_ARGS $MY_MUSTER_ARG\n{self.READS}\n")
+        self.write("run", self.SCRIPT)
+        self.write("notes.txt", "MUSTER_ARG", mode=0o644)
+        self.write("compiled", "\x7fELF\0MUSTER_ARG")
+        os.mkfifo(self.cluster.folder / "pipe.sh")
+        commands = [self.READS, "./reads", "./reads notes.txt compiled pipe.sh . /dev/zero",
+                    "./reads # unlike ./run", "./reads 4< run"]
+        self.assertEqual(self.results(commands, '"quiz"'), dict.fromkeys(commands, '<"quiz">'))
 
-    def test_no_stdin_empties_it_only_for_commands_that_mention_the_variable(self):
-        settings = self.cluster.folder / "worker.yaml"
-        settings.write_text("no-stdin: true\n")
-        for flag in "--no-stdin", f"--config={settings}":
-            worker = self.cluster.start_worker(flag, kinds=self.KINDS)
-            self.assertEqual([self.result("both"), self.result("both", 7), self.result("input")],
-                             ["quiz:", "7:", ':"quiz"'])
-            self.assertEqual(self.warned_kinds(worker), [])
+    def test_a_script_gets_args_that_the_variable_cannot_hold(self):
+        self.write("run", self.SCRIPT)
+        self.assertEqual(self.results(["./run"], "[1]"), {"./run": "<[1]>"})
 
-    def test_without_it_the_args_arrive_and_each_kind_that_reads_them_is_named_once(self):
-        worker = self.cluster.start_worker(kinds={
-            **self.KINDS, "key": ': "$MUSTER_ARG"; dd bs=1 count=1', "unread": ': "$MUSTER_ARG"',
-            "redirected": 'cat </dev/null; : "$MUSTER_ARG"', "closed": 'exec <&-; : "$MUSTER_ARG"'})
-        larger_than_a_pipe = "\x01" * 20000  # as JSON
-        for args in larger_than_a_pipe, "quiz":
-            self.assertEqual(self.result("both", args), f"{args}:{json.dumps(args)}")
-            for kind in "input", "key", "unread", "redirected", "closed":
-                self.json("submit", kind, json.dumps(args), "--wait")
-        self.assertEqual(self.warned_kinds(worker), ["both", "key"])
+    def test_an_edited_script_counts_from_the_next_job(self):
+        self.cluster.start_worker(kinds={"k": "./run"})
+        for script, result in (self.READS, "<7>"), (self.SCRIPT, "<>"), (self.READS, "<7>"):
+            self.write("run", script)
+            self.assertEqual(self.json("submit", "k", "7", "--wait")["result"], result)
+
+    def test_the_setting_turns_it_off(self):
+        self.write("run", self.SCRIPT)
+        self.write("worker.yaml", "no-stdin: false\n")
+        for flags, result in (["--config=worker.yaml"], "<7>"), (["--no-stdin"], "<>"):
+            worker = self.cluster.start_worker(
+                *flags, kinds={"script": "./run", "command": f': "$MUSTER_ARG"; {self.READS}'})
+            for kind in "script", "command":
+                self.assertEqual(self.json("submit", kind, "7", "--wait")["result"], result)
+            worker.stop()
+
+
+class Shell(CommandCase):
+    def test_a_redirection_of_both_streams_keeps_the_exit_status(self):
+        self.write("backup", "echo refused >&2; exit 3")
+        commands = ["./backup &> log", """echo "it's" '\\'; ./backup &>> log""",
+                    "# don't ask\n./backup &>>log", "sh -c '\nexit 3\n' &> /dev/null"]
+        for command, job in zip(commands, self.run_each(commands)):
+            self.assertEqual((job["state"], job["error"]["code"]), ("parked", "exit_3"), command)
+        self.assertIn("refused\n", (self.cluster.folder / "log").read_text())
+
+    def test_only_such_a_redirection_selects_bash(self):
+        cases = {"echo $0": "sh", """: '&>' "\\"&>" \\&>/dev/null; echo $0""": "sh",
+                 ": &>/dev/null; echo $0": "bash"}
+        self.assertEqual(self.results(cases), cases)
+
+    def test_a_worker_without_bash_refuses_such_a_command(self):
+        for flags in ["--exec", "backup=x secret &> log"], ["--app", "x secret &> log"]:
+            for check in [], ["--only-check"]:
+                ended = self.cluster.run_command([bin_folder() / "muster-worker", *flags, *check],
+                                                 environment={"PATH": "/nonexistent"})
+                self.assertEqual(ended.status, 2)
+                self.assertRegex(ended.err, "for (backup|the application) uses &>.* no bash")
+                self.assertNotIn("secret", ended.err)
+
+    def test_several_lines_stop_at_the_first_that_fails(self):
+        commands = ["cp missing copy\ntouch removed\n", "true\n(exit 3)\n\ntouch removed",
+                    "false &> log\ntouch removed"]
+        self.assertEqual([job["error"]["code"] for job in self.run_each(commands)],
+                         ["exit_1", "exit_3", "exit_1"])
+        self.assertFalse((self.cluster.folder / "removed").exists())
+
+    def test_a_single_line_goes_on_as_in_a_crontab(self):
+        commands = ["false; echo on", "\nfalse; echo on\n\n", "false; \\\necho on",
+                    "false || true\necho on"]
+        self.assertEqual(self.results(commands), dict.fromkeys(commands, "on"))
+
+
+class MissingProgram(CommandCase):
+    def outcomes(self, commands):
+        return {command: [(attempt["outcome"], attempt["code"]) for attempt in job["attempts"]]
+                for command, job in zip(commands, self.run_each(commands))}
+
+    def test_a_job_is_handed_on_if_its_first_program_cannot_start(self):
+        self.write("notes", "", mode=0o644)
+        self.write("home/old", "#!/usr/bin/python1\n")
+        self.write("by-env", "#!/usr/bin/env absent\n")
+        self.write("windows", "#!/bin/sh\r\ntrue\r\n")
+        commands = ["absent", "exec ./absent -v", "./notes", "./home", "A=1 env B=2 absent", "old",
+                    "./by-env", "./windows", "cd home && ./by-env", "~/absent >> log 2>&1",
+                    "./$MUSTER_KIND", "# first\n2>/dev/null absent\n"]
+        expected = [("released", "not_executable")] * 3 + [("failed", "not_executable")]
+        self.assertEqual(self.outcomes(commands), dict.fromkeys(commands, expected))
+
+    def test_work_that_has_begun_runs_once(self):
+        for name in "send", "home/tool", "bin/near", "my scripts/send":
+            self.write(name, "#!/usr/bin/env sh\necho sent >> $HOME/sent\nabsent\n")
+        commands = [
+            "./send", "exec ./send", "tool", "sh send", "cd bin && ./near", "'my scripts/send'",
+            "PATH=bin:$PATH near", "export A=1; ./send", ". ./send", "set -u\n./send",
+            "exec >> log 2>&1\n./send", "for a in 1; do ./send; done", "{ ./send; }", "./sen?",
+            "go () { ./send; }; go", "D=bin; $D/near", "env -u A ./send", "A=$((1+2)) ./send",
+            "cd $(echo bin); ./near", "cd absent; ./send", "[ -d . ] && ./send"]
+        self.assertEqual(self.outcomes(commands),
+                         dict.fromkeys(commands, [("failed", "exit_127")]))
+        self.assertEqual((self.cluster.folder / "home/sent").read_text(), "sent\n" * len(commands))
 
 
 class Output(CommandCase):
+    def test_a_bare_number_stays_text_unless_it_prints_back_unchanged(self):
+        texts = ["3.10", "19.90", "1234e56", "1E3", "007", "-0", "0.12345678901234567890", "9" * 30]
+        cases = {**{f"echo {text}": text for text in texts}, "echo 6": 6, "echo ' -6 '": -6,
+                 "echo 2.5": 2.5, "echo [3.10]": [3.1], """echo '"3.10"'""": "3.10"}
+        self.assertEqual(self.results(cases), cases)
+        self.assertNotIn("could not be stored", self.worker.log())
+
     def test_a_failure_logs_text_but_not_json(self):
         brackets = ("[INFO] a\n[1/5] b\n[2026-01-01 12:00:00,123] c\n{name} d\n[1,234/5,000] e\n"
                     "[1,0]<stdout>: f\n[0, 10) g\n[FAILED]")
@@ -152,22 +253,35 @@ class Leftovers(CommandCase):
             run = functools.partial(self.muster, "submit", kind, "--wait", status=status)
             self.assertLess(min(timeit.repeat(run, number=1, repeat=3)), 2)
 
-    def test_both_logs_report_killed_processes(self):
-        for job in self.run_each(["sleep 1000 &", "setsid sleep 1000 &",
-                                  """sleep 1000 & echo '&>' "\\"&>" \\&>/dev/null"""]):
-            self.assertEqual(job["state"], "completed")
-            self.assertIn(KILLED, self.log(job))
-            self.assertRegex(self.worker.log(), f"job {job['id']} .*{KILLED}")
-        self.assertNotIn("sleep", self.worker.log())  # a command may contain a password
+    def test_killed_work_parks_the_job(self):
+        self.write("export", "echo begun; sleep 1000 &")
+        for job in self.run_each(["echo begun; sleep 1000 &", "./export; setsid sleep 1000 &"],
+                                 "--max-attempts", "5"):
+            self.assertEqual((job["state"], job["error"]["code"], len(job["attempts"])),
+                             ("parked", "background_killed", 1))
+            self.assertIn(f"{KILLED}; `wait` for them", job["error"]["message"])
+            self.assertEqual(self.log(job), "begun\n")
 
-    def test_a_misread_redirection_fails(self):
-        # Under Bash, the program runs in the foreground, so it has to end by itself.
-        [job] = self.run_each(["""echo "it's" '\\'; sleep $((${#BASH} ? 0 : 1000)) &>> log"""])
-        if os.path.samefile("/bin/sh", "/bin/bash"):
-            self.assertEqual(job["state"], "completed")
+    def test_work_that_a_drain_kills_runs_again(self):
+        kinds = {"k": "[ -e begun ] || (while [ -d /proc/$$ ]; do :; done; touch begun; "
+                      "exec sleep 1000) & [ ! -e begun ] || echo again"}
+        worker = self.cluster.start_worker("--drain-timeout=0s", kinds=kinds)
+        job = self.submit("k")
+        wait_for((self.cluster.folder / "begun").exists, "the end of the shell")
+        worker.stop()
+        self.cluster.start_worker(kinds=kinds)
+        ended = self.wait_state(job, "completed", "parked")
+        if ended["state"] == "parked":  # the two seconds were over before the drain began
+            self.assertEqual(ended["error"]["code"], "background_killed")
         else:
-            self.assertEqual(job["error"]["code"], "needs_bash")
-            self.assertIn("bash -c", job["error"]["message"])
+            self.assertEqual(ended["result"], "again")
+
+    def test_a_killed_daemon_is_only_logged(self):
+        [job] = self.run_each(["setsid sleep 1000 & echo done"])
+        self.assertEqual((job["state"], job["result"]), ("completed", "done"))
+        self.assertIn(KILLED, self.log(job))
+        self.assertRegex(self.worker.log(), f"job {job['id']} .*{KILLED}")
+        self.assertNotIn("sleep", self.worker.log())  # a command may contain a password
 
 
 if __name__ == "__main__":

@@ -190,7 +190,7 @@ RESUMES = """[ -z "$MUSTER_CHECKPOINT" ] || exit 0
     trap '%s' TERM
     echo 'checkpoint {"page": 3}' >&3
     echo "begun $MUSTER_JOB_ID" >>"$HANDLER_LOG"
-    while :; do sleep 0.1; done"""
+    while :; do sleep 0.1 || true; done"""
 
 
 class Drain(Case):

@@ -485,7 +485,7 @@ static void closing_stdout_does_not_end_it(void **state)
 static void background_processes_end_with_the_job(void **state)
 {
     (void)state;
-    expect_result(exec_rig_run(&rig, BACKGROUND), "\"ok\"");
+    expect(exec_rig_run(&rig, BACKGROUND), OUTCOME_PARKED, "background_killed", NULL);
     expect_gone(noted_pid(dir, "pid"));
 }
 

@@ -29,8 +29,8 @@
 #exec:
 #  word.count: wc -w
 #  email.send: exec /opt/mail/send
-# Give commands that mention MUSTER_ARG an empty standard input. Recommended for jobs on files.
-#no-stdin: false
+# Give commands and scripts that use MUSTER_ARG an empty standard input instead of the args.
+#no-stdin: true
 # Persistent commands, which keep running and handle one job at a time, as lines of JSON.
 #serve:
 #  report.draw: exec /opt/reports/server.py
