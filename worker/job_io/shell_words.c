@@ -94,13 +94,13 @@ bool shell_words_next(struct shell_words *w)
             break;
         shell_words_get_path(w, path);
         append(path, slice_str("/"));
-        strcpy(w->directory, path);
+        memcpy(w->directory, path, sizeof path);
     }
     return false;
 }
 
 void shell_words_get_path(const struct shell_words *w, char ret[PATH_MAX])
 {
-    strcpy(ret, *w->word == '/' ? "" : w->directory);
+    snprintf(ret, PATH_MAX, "%s", *w->word == '/' ? "" : w->directory);
     append(ret, slice_str(w->word));
 }
