@@ -4,7 +4,6 @@
 
 #include "client/cli/jobs/args_cell.h"
 #include "client/lib/client.h"
-#include "client/lib/question.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/compare.h"
 #include "proto/json/json.h"
@@ -80,17 +79,22 @@ void parked_report_jobs(const struct cli *cli, const uint64_t *ids, struct parke
 
 void parked_report_batch(const struct cli *cli, const char *name, struct parked_totals totals)
 {
-    const struct muster_filter filter = {.state = "parked", .limit = PARKED_REPORT_SAMPLE};
+    struct muster_filter filter = {.state = "parked", .limit = PARKED_REPORT_SAMPLE};
     const struct client_search search = {.batch = name, .preview = ARGS_CELL_PREVIEW};
-    struct ask ask = ask_list(&filter, &search, 0);
-    muster_reply_t *reply;
-    if (!question_ask(cli->client, &ask, CLIENT_TIMEOUT_MS, &reply)) {
+    uint64_t ids[PARKED_REPORT_SAMPLE];
+    size_t count = 0, wanted = (size_t)min_u64(totals.parked, PARKED_REPORT_SAMPLE);
+    for (bool more = true; more && count < wanted;) {
+        muster_reply_t *reply;
+        int error = client_list(cli->client, &filter, &search, 0, CLIENT_TIMEOUT_MS, &reply);
         struct field_list jobs = field_list_of(reply);
-        struct slice job;
-        for (int shown = 0; !cli->json && shown < JOBS_SHOWN && field_list_next(&jobs, &job);
-             shown++)
-            print_job(cli, job);
-        name_workers(cli, field_list_of(reply), totals);
+        for (struct slice job; count < wanted && field_list_next(&jobs, &job); count++) {
+            ids[count] = field_job_id(job);
+            if (!cli->json && count < JOBS_SHOWN)
+                print_job(cli, job);
+        }
+        more = !error && muster_reply_more(reply, &filter.after);
+        muster_reply_destroy(&reply);
     }
-    muster_reply_destroy(&reply);
+    if (count == wanted) /* Otherwise, the totals are out of date or the broker is away. */
+        parked_report_jobs(cli, ids, totals);
 }

@@ -123,7 +123,9 @@ int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before)
     uint64_t before = UINT64_MAX;
     struct buf ids;
     buf_init(&ids, 1 << 16);
-    int status = fetch_id_page(cli, &newest, (struct client_search){0}, &before, &ids);
+    int status = 0;
+    while (!status && !ids.len && before) /* A page may be empty although more follow. */
+        status = fetch_id_page(cli, &newest, (struct client_search){0}, &before, &ids);
     *ret_before = ids.len ? buf_as_id_array(&ids)[0] + 1 : 0;
     buf_fini(&ids);
     return status;

@@ -151,8 +151,12 @@ static void print_kind_without_worker(void *user, const char *queue, const char 
     const struct client_search search = {.preview = CLI_SHORT_PREVIEW};
     muster_reply_t *reply = NULL;
     struct slice id = SLICE_EMPTY;
-    if (client_list(d->cli->client, &first, &search, 0, MUSTER_DEFAULT_TIMEOUT, &reply) == 0)
+    do {
+        muster_reply_destroy(&reply);
+        if (client_list(d->cli->client, &first, &search, 0, MUSTER_DEFAULT_TIMEOUT, &reply))
+            break;
         id = field_text(field_first_entry(reply), "id");
+    } while (!id.len && muster_reply_more(reply, &first.after));
     print_clock_and_event_word(d->cli, "waiting");
     printf(WAITING_JOBS_FORMAT, kind, queue);
     if (id.len)

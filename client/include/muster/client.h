@@ -284,7 +284,7 @@ struct muster_filter {
 };
 
 /* Returns an array of jobs by rising ID. A NULL filter matches all jobs. To continue, use the ID
- * from muster_reply_more(). */
+ * from muster_reply_more(). The array may be empty although more jobs follow. */
 MUSTER_API int muster_list(muster_client_t *client, const struct muster_filter *filter,
                            uint64_t timeout_ms, muster_reply_t **ret_reply);
 
