@@ -49,6 +49,7 @@ struct cli_command {
     int min_args, max_args;        /* words besides options; max -1: any number */
     bool of_all;                   /* reads or changes something at all brokers */
     bool finds_up;                 /* changes no jobs and ends soon, so it may use broker_of_up */
+    bool changes_by_filter;        /* dropping a repeated filter would change the wrong jobs */
     bool raw;                      /* the following words are for another program */
     const char *surplus;           /* what to do if there are more words, or NULL */
     const char *details;           /* more text for --help, or NULL */

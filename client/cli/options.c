@@ -27,14 +27,15 @@ static bool looks_like_option(const char *word)
     return word[0] == '-' && (word[1] == '-' || isalpha((unsigned char)word[1]));
 }
 
-/* Returns the row with that name, and the struct it fills in. */
+/* Returns the row with that name, and its set. */
 static const struct option_row *find(const struct option_set *sets, size_t set_count,
-                                     const char *name, size_t len, void **ret_values)
+                                     const char *name, size_t len,
+                                     const struct option_set **ret_set)
 {
     for (size_t s = 0; s < set_count; s++) {
         for (const struct option_row *row = sets[s].rows; row && row->name; row++) {
             if (strlen(row->name) == len && memcmp(row->name, name, len) == 0) {
-                *ret_values = sets[s].values;
+                *ret_set = &sets[s];
                 return row;
             }
         }
@@ -139,6 +140,22 @@ static bool add_items(char **list, const char *items)
     return true;
 }
 
+/* A blank value, as from a script's unset variable, would match every job. */
+static int add_words(const struct option_row *row, char **to, const char *words, char *why,
+                     size_t why_size)
+{
+    char *all;
+    if (!words[strspn(words, " \t\r\n")]) {
+        (void)snprintf(why, why_size, "--%s must contain at least one word", row->name);
+        return -1;
+    }
+    if (asprintf(&all, "%s%s%s", *to ? *to : "", *to ? " " : "", words) < 0)
+        return bad_text(row, "out of memory", why, why_size);
+    free(*to);
+    *to = all;
+    return 0;
+}
+
 /* The clock is read once, so that "1h" means the same time wherever it appears. */
 static uint64_t command_time_ms(void)
 {
@@ -167,6 +184,8 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
         return add_text(row, to, value, why, why_size);
     case OPTION_LIST:
         return add_items(to, value) ? 0 : bad_text(row, "out of memory", why, why_size);
+    case OPTION_WORDS:
+        return add_words(row, to, value, why, why_size);
     case OPTION_DURATION:
         if (duration_read(value, row->max ? row->max : UINT64_MAX, &number, reason))
             return bad_text(row, reason, why, why_size);
@@ -208,8 +227,8 @@ int options_take(const struct option_set *sets, size_t set_count, char **args, i
     const char *name = args[0] + 2;
     const char *equals = strchr(name, '=');
     size_t len = equals ? (size_t)(equals - name) : strlen(name);
-    void *values = NULL;
-    const struct option_row *row = find(sets, set_count, name, len, &values);
+    const struct option_set *set = NULL;
+    const struct option_row *row = find(sets, set_count, name, len, &set);
     if (!row)
         return unknown(sets, set_count, name, len, why, why_size);
     const char *value = equals ? equals + 1 : NULL;
@@ -226,13 +245,18 @@ int options_take(const struct option_set *sets, size_t set_count, char **args, i
         value = args[1];
         words = 2;
     }
-    return set_value(row, (char *)values + row->offset, value, why, why_size) ? -1 : words;
+    if (set_value(row, (char *)set->values + row->offset, value, why, why_size))
+        return -1;
+    if (*why && set->refuses_repeats)
+        return bad_text(row, "only one value is allowed; run the command once for each value", why,
+                        why_size);
+    return words;
 }
 
 void options_free(const struct option_set *set)
 {
     for (const struct option_row *row = set->rows; row && row->name; row++)
-        if (row->kind == OPTION_LIST)
+        if (row->kind == OPTION_LIST || row->kind == OPTION_WORDS)
             free(*(char **)(void *)((char *)set->values + row->offset));
 }
 

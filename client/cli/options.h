@@ -12,6 +12,7 @@ enum option_kind {
     OPTION_TEXT,     /* const char * */
     OPTION_TEXTS,    /* struct option_texts: may be repeated */
     OPTION_LIST,     /* char *: items between commas; a repeat adds those that are new */
+    OPTION_WORDS,    /* char *: words between spaces, at least one; a repeat adds more */
     OPTION_NAME,     /* const char *: a queue, kind or worker name */
     OPTION_DURATION, /* struct option_number, milliseconds */
     OPTION_COUNT,    /* struct option_number, min to max of the row */
@@ -45,6 +46,7 @@ struct option_row {
 struct option_set {
     const struct option_row *rows;
     void *values;
+    bool refuses_repeats; /* a second value for an option is an error instead of a warning */
 };
 
 /* Reads args[0] if it is an option in one of the sets (global ones first), with its value from the

@@ -252,7 +252,7 @@ static void report(const struct test *t)
 
 static int take_options(struct test *t, struct values *v, int argc, char **argv)
 {
-    const struct option_set set = {rows, v};
+    const struct option_set set = {rows, v, false};
     char why[256] = "no such word";
     for (int at = 1; at < argc;) {
         int taken = options_take(&set, 1, argv + at, argc - at, why, sizeof why);

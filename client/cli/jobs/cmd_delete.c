@@ -112,6 +112,7 @@ const struct cli_command cmd_delete = {
     .rows = delete_rows,
     .values_size = sizeof(struct delete_values),
     .max_args = -1,
+    .changes_by_filter = true,
     .run = run_delete,
     .details =
         "Deletes completed, cancelled and expired jobs with their args, attempts and results.\n"

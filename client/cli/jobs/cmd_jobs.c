@@ -324,7 +324,10 @@ static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t 
 {
     struct buf ids;
     buf_init(&ids, SIZE_MAX / 2);
-    int status = collect_open_jobs(cli, v, before, &ids);
+    struct cancel_values pass = *v;
+    if (c->confirmed || c->count) /* An earlier search has reported the jobs with longer words. */
+        pass.found.whole_words = true;
+    int status = collect_open_jobs(cli, &pass, before, &ids);
     if (c->confirmed)
         keep_common_ids(&ids, c->confirmed);
     status = status ? status : search_for_each_id_chunk(&ids, cancel_listed, c);
@@ -428,6 +431,7 @@ const struct cli_command cmd_cancel = {
     .rows = cancel_rows,
     .values_size = sizeof(struct cancel_values),
     .max_args = -1,
+    .changes_by_filter = true,
     .run = run_cancel,
     .details =
         "A running job's processes receive SIGTERM, followed by SIGKILL after 10 s. With a\n"

@@ -98,7 +98,7 @@ struct retrying {
     const struct order *order;
 };
 
-/* Others that wait have not failed, and stay as they are. */
+/* Jobs that are already ready or running again stay as they are. */
 static int retry_listed(void *retrying, const uint64_t *ids, size_t count)
 {
     const struct retrying *r = retrying;
@@ -117,9 +117,9 @@ static int retry_found(struct cli *cli, const struct order *order, struct jobs_o
     struct retrying r = {out, order};
     struct buf ids;
     buf_init(&ids, SIZE_MAX / 2);
-    int status = search_collect_ids(cli, &v->found, filter, 1u << JOB_PARKED, UINT64_MAX, &ids);
-    if (!status && parked_runs_now((enum parked_action)order->action)) /* those between attempts */
-        status = search_collect_ids(cli, &v->found, filter, 1u << JOB_SCHEDULED, UINT64_MAX, &ids);
+    bool with_retrying = parked_runs_now((enum parked_action)order->action);
+    unsigned states = with_retrying ? SEARCH_FAILED : 1u << JOB_PARKED;
+    int status = search_collect_ids(cli, &v->found, filter, states, UINT64_MAX, &ids);
     status = status ? status : search_for_each_id_chunk(&ids, retry_listed, &r);
     status = status ? status : search_fail_if_broker_absent(cli, &v->found);
     buf_fini(&ids);
@@ -150,8 +150,7 @@ static int tell_deleted(struct jobs_out *out, const muster_reply_t *before,
     return 0;
 }
 
-/* Deletes the parked jobs in a list; others are errors. `ids` names missing jobs; NULL if none can
- * be missing. */
+/* Deletes the parked jobs in a list. Others are errors, unless `ids` is NULL as for a search. */
 static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const uint64_t *ids)
 {
     uint64_t parked[IDS_PER_REQUEST];
@@ -165,7 +164,8 @@ static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const
             if (ids)
                 jobs_miss(out, ids[i], error);
         } else if (field_job_state(entry) != JOB_PARKED) {
-            jobs_refuse(out, entry);
+            if (ids)
+                jobs_refuse(out, entry);
         } else {
             parked[parked_count++] = id;
         }
@@ -181,30 +181,30 @@ static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const
     return status;
 }
 
-static int delete_some(struct cli *cli, struct jobs_out *out, const uint64_t *ids, size_t count)
+static int delete_some(struct jobs_out *out, const uint64_t *ids, size_t count, bool named)
 {
+    const struct cli *cli = out->cli;
     muster_reply_t *list;
     int error = jobs_request(cli, ask_get(ids, count), cli_timeout_ms(cli), &list);
     int status = error && !reply_body(list).len ? cli_reply_error(cli, error, list, "")
-                                                : delete_listed(out, list, ids);
+                                                : delete_listed(out, list, named ? ids : NULL);
     muster_reply_destroy(&list);
     return status;
 }
 
 static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked_values *v)
 {
-    struct muster_filter filter = {
-        .state = "parked", .queue = v->queue, .kind = v->kind, .limit = LIST_MAX};
-    const struct client_search search = search_to_filter(&v->found);
-    for (;;) {
-        muster_reply_t *list;
-        int error = jobs_request(cli, ask_list(&filter, &search, 0), cli_timeout_ms(cli), &list);
-        int status = error ? cli_reply_error(cli, error, list, "") : delete_listed(out, list, NULL);
-        bool more = !error && muster_reply_more(list, &filter.after);
-        muster_reply_destroy(&list);
-        if (status || !more)
-            return status ? status : search_fail_if_broker_absent(cli, &v->found);
+    const struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
+    struct buf ids;
+    buf_init(&ids, SIZE_MAX / 2);
+    int status = search_collect_ids(cli, &v->found, filter, 1u << JOB_PARKED, UINT64_MAX, &ids);
+    size_t count = ids.len / sizeof(uint64_t);
+    for (size_t at = 0, some; at < count && !status; at += some) {
+        some = jobs_order_size(cli, buf_as_id_array(&ids) + at, count - at);
+        status = delete_some(out, buf_as_id_array(&ids) + at, some, false);
     }
+    buf_fini(&ids);
+    return status ? status : search_fail_if_broker_absent(cli, &v->found);
 }
 
 /* ---- both ---- */
@@ -237,7 +237,7 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
                               : retry_all(cli, order, &out, v);
     for (size_t at = 0, some; at < count && !status; at += some) {
         some = jobs_order_size(cli, ids + at, count - at);
-        status = remove ? delete_some(cli, &out, ids + at, some)
+        status = remove ? delete_some(&out, ids + at, some, true)
                         : retry_ids(&out, order->action, ids + at, some, true);
     }
     int missing = jobs_end(&out);
@@ -321,6 +321,7 @@ const struct cli_command cmd_retry = {
     .rows = retry_rows,
     .values_size = sizeof(struct parked_values),
     .max_args = -1,
+    .changes_by_filter = true,
     .run = run_retry,
     .details =
         "A job that is waiting for its next attempt becomes ready immediately and keeps its\n"
@@ -343,6 +344,7 @@ const struct cli_command cmd_parked_retry = {
     .rows = retry_rows,
     .values_size = sizeof(struct parked_values),
     .max_args = -1,
+    .changes_by_filter = true,
     .run = run_parked_retry,
     .details = "The jobs become ready again, and their failure and loss counts are reset. Their\n"
                "earlier attempts stay visible. To include jobs that are waiting for their next\n"
@@ -352,5 +354,6 @@ const struct cli_command cmd_parked_delete = {
     .rows = delete_rows,
     .values_size = sizeof(struct parked_values),
     .max_args = -1,
+    .changes_by_filter = true,
     .run = run_parked_delete,
 };

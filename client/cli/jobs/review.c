@@ -19,7 +19,7 @@ bool review_is_needed(const struct cli *cli, const struct search_values *v)
 /* The first word of a search, or its value if it is NAME:VALUE. */
 static struct slice first_word(const char *text)
 {
-    text += strspn(text, " ");
+    text += strspn(text, " *");
     const char *colon = memchr(text, ':', strcspn(text, " "));
     text = colon ? colon + 1 : text;
     return slice_of(text, strcspn(text, " *"));
@@ -72,8 +72,6 @@ int review_jobs(const struct cli *cli, const struct search_values *v, const char
     int status = print_samples(cli, v, ids, count);
     if (status)
         return status;
-    if (!v->whole_words)
-        cli_note(cli, "--text also matches inside longer words; --whole-words prevents that");
     (void)snprintf(question, sizeof question, "Really %s %zu jobs? This cannot be undone.", verb,
                    count);
     if (prompt_confirm(cli, question))

@@ -13,6 +13,8 @@
 #include "proto/base/text/text.h"
 #include "proto/model/access.h"
 
+#define PARTS_HINT "to match parts of words, write each word as '*WORD*'"
+
 bool search_has_text_or_time(const struct search_values *v)
 {
     return v->text || v->since.given || v->until.given;
@@ -30,8 +32,6 @@ static int check_search_values(const struct cli *cli, const char *command,
         return cli_usage(cli, command, "--group: %s", group_key_why_invalid(v->group));
     if (v->batch && (!*v->batch || !access_pattern_valid(slice_str(v->batch))))
         return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, v->batch);
-    if (v->text && !v->text[strspn(v->text, " \t\r\n")]) /* A blank text would match every job. */
-        return cli_usage(cli, command, "--text must contain at least one word");
     if (v->whole_words && !v->text)
         return cli_usage(cli, command, "--whole-words needs --text");
     if (!v->text || client_search_fits(v->text))
@@ -131,18 +131,37 @@ int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before)
     return status;
 }
 
+static int collect_ids(const struct cli *cli, struct client_search search,
+                       struct muster_filter filter, unsigned states, uint64_t before,
+                       struct buf *ids)
+{
+    int status = 0;
+    filter.limit = LIST_MAX;
+    for (enum job_state state = 0; state <= JOB_STATE_COUNT; state++) {
+        filter.state = 1u << state == SEARCH_FAILED ? "failed" : job_state_name(state);
+        for (uint64_t next = before; states & 1u << state && next && !status;)
+            status = fetch_id_page(cli, &filter, search, &next, ids);
+    }
+    return status;
+}
+
 int search_collect_ids(const struct cli *cli, const struct search_values *v,
                        struct muster_filter filter, unsigned states, uint64_t before,
                        struct buf *ids)
 {
-    const struct client_search search = search_to_filter(v);
-    int status = 0;
-    filter.limit = LIST_MAX;
-    for (enum job_state state = 0; state < JOB_STATE_COUNT; state++) {
-        filter.state = job_state_name(state);
-        for (uint64_t next = before; states & 1u << state && next && !status;)
-            status = fetch_id_page(cli, &filter, search, &next, ids);
-    }
+    struct client_search parts = search_to_filter(v), whole = parts;
+    whole.whole_words = true;
+    int status = collect_ids(cli, whole, filter, states, before, ids);
+    if (status || !v->text || v->whole_words)
+        return status;
+    struct buf all;
+    buf_init(&all, SIZE_MAX / 2);
+    status = collect_ids(cli, parts, filter, states, before, &all);
+    size_t others = all.len > ids->len ? (all.len - ids->len) / sizeof(uint64_t) : 0;
+    if (!status && others)
+        cli_remark(cli, "%zu other job%s the text inside a longer word; " PARTS_HINT, others,
+                   others == 1 ? " has" : "s have");
+    buf_fini(&all);
     return status;
 }
 

@@ -7,7 +7,8 @@
 #include "client/lib/client.h"
 
 struct search_values {
-    const char *group, *batch, *text;
+    const char *group, *batch;
+    char *text;
     struct option_number since, until;
     bool whole_words;
     bool dry_run, yes; /* of commands with REVIEW_ROWS */
@@ -25,11 +26,11 @@ struct search_values {
         SEARCH_ROW("batch", OPTION_TEXT, "BATCH",                                                  \
                    "only members of this batch; a trailing * matches any suffix",                  \
                    offsetof(type, member.batch)),                                                  \
-        SEARCH_ROW("text", OPTION_TEXT, "WORDS",                                                   \
+        SEARCH_ROW("text", OPTION_WORDS, "WORDS",                                                  \
                    "only jobs with all of these words, or fields such as userId:17",               \
                    offsetof(type, member.text)),                                                   \
         SEARCH_ROW("whole-words", OPTION_FLAG, NULL,                                               \
-                   "with --text: match only whole words, so that 17 does not find 170",            \
+                   "with --text: 17 does not find 170; the default when changing jobs",            \
                    offsetof(type, member.whole_words)),                                            \
         SEARCH_ROW("since", OPTION_PAST, "TIME", "only jobs submitted at this time or later",      \
                    offsetof(type, member.since)),                                                  \
@@ -64,8 +65,11 @@ struct client_search search_to_filter(const struct search_values *v);
 /* Sets *ret_before to an ID above those of all existing jobs, so that the command spares jobs that
  * are submitted while it runs. It is 0 if there are no jobs. */
 int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before);
-/* Appends the IDs below `before` of the jobs that match and are in one of the `states`
- * (1 << enum job_state). */
+/* Among `states`: the jobs that are parked, or have failed and will be retried. */
+#define SEARCH_FAILED (1u << JOB_STATE_COUNT)
+/* Fills `ids` with the IDs below `before` of the jobs that match and are in one of the `states`
+ * (1 << enum job_state). The text must match whole words. Unless --whole-words has asked for that,
+ * the user is told how many jobs this leaves out. */
 int search_collect_ids(const struct cli *cli, const struct search_values *v,
                        struct muster_filter filter, unsigned states, uint64_t before,
                        struct buf *ids);

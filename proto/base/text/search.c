@@ -19,10 +19,24 @@ static bool is_blank(uint8_t c)
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
+/* NAME:PREFIX* keeps its star for matches_field(), and so does a word that has nothing else. */
+static struct slice take_stars(struct text_search_word *w, struct slice word)
+{
+    w->starts_inside = word.len > 1 && word.data[0] == '*';
+    if (w->starts_inside)
+        slice_skip(&word, 1);
+    bool is_field = !w->starts_inside && memchr(word.data, ':', word.len);
+    w->ends_inside = word.len > 1 && word.data[word.len - 1] == '*' && !is_field;
+    if (w->ends_inside)
+        word.len--;
+    return word;
+}
+
 static void add_word(struct text_search *s, struct slice word)
 {
     struct text_search_word *w = &s->words[s->count];
     bool number = true;
+    word = take_stars(w, word);
     w->word = word;
     memset(w->steps, (int)word.len, sizeof w->steps);
     for (size_t i = 0; i + 1 < word.len; i++)
@@ -75,9 +89,11 @@ static bool continues_word(struct slice text, size_t next, size_t beyond)
     return is_letter_or_digit(text, joins ? beyond : next);
 }
 
-static bool is_whole_word(struct slice text, size_t first, size_t last)
+static bool is_whole_word(struct slice text, const struct text_search_word *w, size_t last)
 {
-    return !continues_word(text, first - 1, first - 2) && !continues_word(text, last + 1, last + 2);
+    size_t first = last + 1 - w->word.len;
+    return (w->starts_inside || !continues_word(text, first - 1, first - 2)) &&
+           (w->ends_inside || !continues_word(text, last + 1, last + 2));
 }
 
 static bool contains_word(struct slice text, const struct text_search_word *w, bool whole)
@@ -88,7 +104,7 @@ static bool contains_word(struct slice text, const struct text_search_word *w, b
         size_t same = 0;
         while (same <= last && to_lower(text.data[at - same]) == w->word.data[last - same])
             same++;
-        if (same > last && (!whole || is_whole_word(text, at - last, at)))
+        if (same > last && (!whole || is_whole_word(text, w, at)))
             return true;
         at += w->steps[c];
     }

@@ -17,6 +17,7 @@ struct text_search {
     struct text_search_word {
         struct slice word;  /* in `text`, with ASCII letters in lower case */
         uint8_t steps[256]; /* how far to move on, depending on the byte at the current end */
+        bool starts_inside, ends_inside; /* it had a * there, which exempts it from `whole_words` */
     } words[TEXT_SEARCH_WORDS];
 };
 
@@ -38,7 +39,7 @@ bool text_search_in_text(struct text_search *s, struct slice text);
  * compared as in JSON. A word NAME:VALUE also matches a key NAME, at any depth, that has this whole
  * value or an array with it. A * at the end of such a word matches any rest. */
 bool text_search_in_value(struct text_search *s, struct slice value);
-/* Marks the words as found that are the whole ID or NAME:ID, ignoring case. A * is literal. */
+/* Marks the words as found that are the whole ID or NAME:ID, ignoring case. A * matches no rest. */
 void text_search_in_id(struct text_search *s, struct slice name, struct slice id);
 /* Like text_search_in_value(), for all parts of a job. */
 bool text_search_in_job(struct text_search *s, const struct text_search_job *job);

@@ -105,7 +105,7 @@ class Retry(Orders):
                          ["deleted 2 jobs"])
 
     def test_by_words(self):
-        """With --all, an order selects by text and time the same jobs that `muster list` does."""
+        """With --all, an order selects jobs by text and time."""
         jobs = [self.make_parked_job(args) for args in ('"Ann"', '"Bob"', '"Bob"')]
         waits, late = self.make_failed_job('"Ann"'), self.submit("bad", '"Ann"', "--delay=1h")
         self.assertEqual(self.run_muster_for_lines("retry", "--all", "--text", "carl"), ([], [
@@ -114,7 +114,7 @@ class Retry(Orders):
                          ([f"{jobs[0]} ready"], []))
         self.wait_attempts_assert_failures(jobs[0], 2, failures=1)
         self.assertEqual(self.run_muster_for_lines("retry", "--all", "--text", "ann")[0],
-                         [f"{jobs[0]} ready", f"{waits} ready"])
+                         [f"{waits} ready", f"{jobs[0]} ready"])
         self.assertEqual(self.show(late)["state"], "scheduled")
         until = self.show(jobs[2])["created_at"]
         self.assertEqual(self.run_muster_for_lines("parked", "delete", "--all", "--text", "bob",

@@ -35,7 +35,7 @@ static char why[256];
 static int take(const char *one, const char *two)
 {
     char *args[] = {(char *)(uintptr_t)one, (char *)(uintptr_t)two};
-    struct option_set set = {rows, &values};
+    struct option_set set = {rows, &values, false};
     why[0] = '\0';
     return options_take(&set, 1, args, two ? 2 : 1, why, sizeof why);
 }

@@ -153,6 +153,31 @@ static void test_whole_words_are_not_found_inside_longer_ones(void **state)
     assert_true(text_search_in_value(&s, BYTES("\xcd\x01\xd7")));
 }
 
+static bool has_whole_words(const char *words, struct slice value)
+{
+    struct text_search s;
+    assert_true(text_search_begin(&s, slice_str(words)));
+    s.whole_words = true;
+    return text_search_in_value(&s, value);
+}
+
+static void test_a_star_lets_a_word_continue_on_its_side(void **state)
+{
+    /* {"n": 94711, "to": "ada@example.org 12:30:05"} */
+    const struct slice value = BYTES("\x82\xa1n\xce\x00\x01\x71\xf7\xa2to\xb8"
+                                     "ada@example.org 12:30:05");
+    static const char *const found[] = {"*471*",   "947*",      "*711",
+                                        "*94711*", "to:ada*",   "*@example.org",
+                                        "*12:30*", "*n:94711*", "*471* ada"};
+    static const char *const others[] = {"471*", "*471", "9*1",  "*471* ad", "*",
+                                         "**",   "***",  "12:*", "*n:9471*"};
+    (void)state;
+    for (size_t i = 0; i < sizeof found / sizeof found[0]; i++)
+        assert_true(has_whole_words(found[i], value));
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        assert_false(has_whole_words(others[i], value));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +188,7 @@ int main(void)
         cmocka_unit_test(test_random_searches_agree_with_strstr),
         cmocka_unit_test(test_a_field_is_matched_by_key_and_value),
         cmocka_unit_test(test_whole_words_are_not_found_inside_longer_ones),
+        cmocka_unit_test(test_a_star_lets_a_word_continue_on_its_side),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
