@@ -64,7 +64,9 @@ static void explain(const struct job_options *options, enum submit_outcome outco
         *ack = (struct muster_ack){.error = error, .text = text};
     } else if (ack->id) {
         muster_id_format(ack->id, id);
-        (void)snprintf(text, JOB_BATCH_WHY_SIZE, "%s; see job %s", ack->text, id);
+        bool is_member = options->values[JOB_OPTION_batch].text != NULL;
+        (void)snprintf(text, JOB_BATCH_WHY_SIZE, "%s%s; see job %s", ack->text,
+                       is_member ? ", or outside this batch; use a new key" : "", id);
         ack->text = text;
     }
 }

@@ -291,8 +291,9 @@ static int process_submit_answer(struct intake *x, const struct submit *s, bool 
         if (x->outcomes[i] == SUBMIT_QUEUE_FULL)
             schedule_rescan(x, HELD_MS);
         else if (x->outcomes[i] == SUBMIT_CONFLICT)
-            error =
-                refuse_job_at(x, s, i, "another job in this queue has the same idempotency key");
+            error = refuse_job_at(x, s, i,
+                                  "another job in this queue has the same idempotency key, with a "
+                                  "different kind, args or batch; use a new key");
         else if (job_batch_explain_refusal(x->outcomes[i], slice_str(s->batch), slice_str(s->after),
                                            s->expect, why))
             error = refuse_job_at(x, s, i, why);

@@ -73,6 +73,27 @@ int job_batches_check_submit(struct store *s, const struct op *op, struct job_ba
     return error;
 }
 
+int job_batch_check_duplicate(struct store *s, const struct job_spec *spec, uint64_t id,
+                              bool *ret_missed)
+{
+    struct record job;
+    struct history_peek ended;
+    struct job_batch own;
+    int error = job_get(s, id, &job);
+    *ret_missed = !error && !slice_eq(job.spec.batch, spec->batch);
+    if (error != MUSTER_ENOTFOUND)
+        return error;
+    error = history_peek_id(s, id, &ended);
+    *ret_missed = !error && !slice_eq(ended.batch, spec->batch) &&
+                  (spec->keep_result || ended.state != JOB_COMPLETED);
+    if (error != MUSTER_ENOTFOUND)
+        return error;
+    /* A job that is no longer retained counts as completed. No member is older than its batch. */
+    error = find_batch_or_empty(s, spec->batch, &own);
+    *ret_missed = spec->keep_result && (!own.number || id < own.number);
+    return error;
+}
+
 /* A new job batch gets the submit's first job ID as its number. Several batches that one submit
  * creates thus share a number. That is harmless: all but the jobs' own batch are empty and
  * completed, so they have no rows that are keyed by number. */

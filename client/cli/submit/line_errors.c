@@ -63,10 +63,11 @@ static void print_file_changed_hint(const struct line_errors *r, const char *key
         (void)snprintf(more, sizeof more, " and %" PRIu64 " more", r->moved - 1);
     cli_remark(r->cli,
                "line %" PRIu64 "%s refused: the idempotency key for this line (%s/%" PRIu64
-               ") already belongs to a different job. The file has changed since it was first "
-               "submitted: lines were added, removed or edited.%s Restore the original line "
-               "positions, leaving an empty line for each deleted one, and rerun the command. To "
-               "allow lines to move, use --key-by content from the start.",
+               ") already belongs to a different job. For a new batch, use a new key. Otherwise, "
+               "the file has changed since it was first submitted: lines were added, removed or "
+               "edited.%s Restore the original line positions, leaving an empty line for each "
+               "deleted one, and rerun the command. To allow lines to move, use --key-by content "
+               "from the start.",
                r->first_moved, more, key, r->first_moved,
                submitted ? " The jobs that were just submitted may be duplicates." : "");
 }

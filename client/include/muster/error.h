@@ -30,7 +30,7 @@ enum {
     MUSTER_ETOOBIG = -8,          /* "too_big": larger than the limit */
     MUSTER_ENOTFOUND = -9,        /* "not_found" */
     MUSTER_EGONE = -10,           /* "gone": it has finished and is no longer kept */
-    MUSTER_ECONFLICT = -11,       /* "key_conflict": the key was used with another kind or args */
+    MUSTER_ECONFLICT = -11,       /* "key_conflict": the key has another kind, args or batch */
     MUSTER_EBUSY = -12,           /* "busy": try again later */
     MUSTER_ESTATE = -13,          /* "wrong_state": its state does not allow that */
     MUSTER_ETIMEOUT = -14,        /* "timeout": timed out */

@@ -1,5 +1,4 @@
-"""What `submit --file` and `wait --batch` say about parked inputs, earlier stages, and duplicates
-that their batch lacks."""
+"""What `submit --file` and `wait --batch` say about parked inputs and earlier stages."""
 import json
 
 from lib.cluster import Case
@@ -64,30 +63,6 @@ class EarlierStages(Pipeline):
         waiting = self.cluster.start_muster("wait", "wait", "--batch=second")
         self.cluster.start_worker(name="late", kinds=KINDS, queues=["later"])
         wait_for(lambda: "waits for batch first" in waiting.log(), waiting.log)
-
-
-class Duplicates(Pipeline):
-    def run_batch(self, name, count):
-        return self.submit_lines(map(str, range(count)), f"--batch={name}", "--idempotency-key=k",
-                                 "--key-by=content", "--wait", kind="other")
-
-    def test_those_of_another_batch_get_a_warning(self):
-        self.assertEqual(self.run_batch("monday", 5).err, "")
-        self.assertEqual(self.run_batch("monday", 5).err, "")
-        self.assertIn("warning: 5 duplicates are not in batch tuesday, so later stages will not "
-                      "wait for them or see their results", self.run_batch("tuesday", 7).err)
-        self.assertIn("7 duplicates are not in batch friday", self.run_batch("friday", 7).err)
-
-
-class ForgottenDuplicates(Pipeline):
-    settings = {"retain-jobs": "0"}
-
-    def test_the_batch_s_count_decides(self):
-        flags = "--idempotency-key=k", "--key-by=content"
-        self.submit_lines("abc", "--batch=monday", "--wait", *flags, kind="other")
-        self.assertEqual(self.submit_lines("abc", "--batch=monday", *flags, kind="other").err, "")
-        self.assertIn("3 duplicates are not in batch tuesday",
-                      self.submit_lines("abcd", "--batch=tuesday", *flags, kind="other").err)
 
 
 if __name__ == "__main__":

@@ -20,6 +20,15 @@ class Jsonb(FromSql):
                          conflicts)
         self.assertEqual(len(self.json("list")), len(SAME_JSON) + len(OTHER_JSON))
 
+    def test_a_duplicate_for_another_batch_is_refused(self):
+        self.cluster.start_broker()
+        for batch in "monday", "monday", "tuesday":
+            self.sql(f"SELECT muster.submit('k', idempotency_key => 'key', batch => '{batch}')")
+        self.wait_inbox_empty()
+        [refused] = self.sql("SELECT inbox::text FROM muster.inbox").splitlines()
+        self.assertRegex(refused, "a different kind, args or batch; use a new key")
+        self.assertIn("tuesday", refused)
+
 
 if __name__ == "__main__":
     main()

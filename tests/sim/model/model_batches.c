@@ -187,6 +187,10 @@ void model_batches_on_submit(struct model *m, const struct op *op, uint32_t at, 
         return;
     if (outcome == SUBMIT_QUEUE_FULL)
         return;
+    const struct known_job *earlier = outcome == SUBMIT_DUPLICATE ? model_find_job(m, id) : NULL;
+    if (earlier && !earlier->ended && spec->batch.len &&
+        earlier->batch != batch_name_index(spec->batch))
+        model_fail("job %s stands in for a member of a batch that it is not in", earlier->args);
     if (id && (outcome == SUBMIT_DUPLICATE || outcome == SUBMIT_CONFLICT))
         return;
     recount_live_members(m);

@@ -29,14 +29,14 @@ static struct known_key *find_key(struct model *m, const struct op *op, uint32_t
     return NULL;
 }
 
-static void check_tied_key(const struct model *m, const struct known_key *key, uint8_t outcome,
-                           uint64_t id)
+static void check_tied_key(const struct model *m, const struct known_key *key, bool has_batch,
+                           uint8_t outcome, uint64_t id)
 {
     const struct known_job *j = key->holder;
     bool may_hold = !j->ended || (key->until == KEY_UNTIL_DELETED && j->state == JOB_COMPLETED &&
                                   !has_lapsed(m, j));
-    bool duplicate = outcome == SUBMIT_DUPLICATE;
-    if (outcome == SUBMIT_CONFLICT)
+    bool duplicate = outcome == SUBMIT_DUPLICATE || outcome == SUBMIT_CONFLICT;
+    if (outcome == SUBMIT_CONFLICT && !has_batch)
         model_fail("the key that is tied to job %s causes a conflict", j->args);
     if (duplicate && (!may_hold || id != j->id))
         model_fail("a submit is swallowed by the key that job %s has given up", j->args);
@@ -49,7 +49,7 @@ void model_lifetime_on_submit(struct model *m, const struct op *op, uint32_t at,
 {
     struct known_key *key = find_key(m, op, at);
     if (key && key->until)
-        check_tied_key(m, key, outcome, id);
+        check_tied_key(m, key, op->submit.spec->batch.len > 0, outcome, id);
     if (key && outcome == SUBMIT_NEW)
         *key = (struct known_key){model_find_job(m, id), op->submit.key_until};
 }
