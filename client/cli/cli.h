@@ -35,7 +35,8 @@ struct cli {
     bool secured; /* keys are used; known after cli_open() or cli_curve() */
     bool json, no_color, version, help;
     struct option_number timeout;
-    bool terminal; /* stdout is one */
+    uint64_t wait_begun_ms; /* when the first of several waits that share --timeout began, or 0 */
+    bool terminal;          /* stdout is one */
     bool colour;
     muster_client_t *client; /* opened by cli_open() */
     char **typed;            /* the command line */
@@ -95,7 +96,7 @@ uint64_t cli_timeout_ms(const struct cli *cli);
 /* Returns when to give up on submitted jobs, if none was acknowledged after `since_ms`. Without
  * --timeout, that time moves while they are being transferred. */
 uint64_t cli_ack_deadline(const struct cli *cli, uint64_t since_ms);
-/* Returns --timeout, otherwise no limit: for commands that wait for jobs. */
+/* Returns what is left of --timeout, otherwise no limit: for commands that wait for jobs. */
 uint64_t cli_wait_ms(const struct cli *cli);
 /* The preview for a command that does not print the args, results or checkpoints of jobs. Cutting
  * even smaller values would save nothing. */

@@ -8,8 +8,10 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/import/import.h"
+#include "client/cli/interrupt.h"
 #include "client/cli/jobs/job_batch_wait.h"
 #include "client/cli/submit/bulk_timeout.h"
+#include "proto/base/os/clock.h"
 
 #define ROW(name, kind, argument, help, field, ...)                                                \
     {                                                                                              \
@@ -22,7 +24,7 @@ static const struct option_row rows[] = {
     ROW("each", OPTION_FLAG, NULL, "submit one job per row, with the row as its args", each, 0, 0),
     ROW("then", OPTION_NAME, "KIND", "run a job of this kind when all the others have completed",
         submit.then, 0, 0),
-    ROW("wait", OPTION_FLAG, NULL, "wait for the jobs, and collect the rows that they reject",
+    ROW("wait", OPTION_FLAG, NULL, "wait for the jobs and --then, and collect rejected rows",
         submit.wait, 0, 0),
     ROW("again", OPTION_FLAG, NULL, "repeat an import under a new name", again, 0, 0),
     ROW("dry-run", OPTION_FLAG, NULL, "print the jobs instead of submitting them; needs no broker",
@@ -179,8 +181,14 @@ static int import_file(struct import *im, int fd)
         status = im->values->dry_run ? import_print_jobs(im) : import_submit_jobs(im);
     if (status)
         return status;
-    if (im->jobs && im->values->submit.wait) {
+    im->cli->wait_begun_ms = clock_ms();
+    if (im->values->submit.wait && (im->jobs || im->values->submit.then)) {
+        if (im->progress.shown) /* `muster wait` would not collect the rejected rows */
+            interrupt_install_sigint_message("the batch was not cancelled; to keep waiting, rerun "
+                                             "the import with --batch %s" HOW_TO_CANCEL,
+                                             im->batch, im->batch);
         status = job_batch_wait(im->cli, im->batch, false);
+        im->awaits_then = status == EXIT_DONE && im->values->submit.then;
         bool ended = status == EXIT_DONE || status == EXIT_JOBS;
         int collected = ended ? import_collect_rejected_rows(im, status == EXIT_DONE) : 0;
         status = status ? status : collected;
@@ -232,7 +240,10 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
         cli_remark(cli, "%" PRIu64 " rejected row%s%s%s%s", im.rejected, plural_suffix(im.rejected),
                    im.keeps_rejected ? "; " : ": see ", im.rejected_path,
                    im.keeps_rejected ? " is from an earlier run and was kept" : "");
-    return status ? status : closed;
+    status = status ? status : closed;
+    (void)fflush(stdout);
+    int then_status = im.awaits_then ? submit_await_then_job(cli, &v->submit, im.batch) : 0;
+    return status ? status : then_status;
 }
 
 const struct cli_command cmd_import = {

@@ -43,6 +43,7 @@ struct import {
     struct progress progress;
     struct new_job job; /* what all jobs have in common */
     char batch[NAME_MAX_BYTES + 1];
+    bool awaits_then; /* --wait has seen all jobs complete, so the --then job is next */
 
     struct spool copy; /* the bytes of an input that cannot be read twice, such as a pipe */
     struct spool args; /* the args of each job */

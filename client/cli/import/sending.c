@@ -265,7 +265,10 @@ int import_submit_jobs(struct import *im)
     progress_begin(&im->progress, true, im->jobs - had, s.answered_ms);
     status = had < im->jobs ? send_members(&s) : 0;
     if (!status && im->values->submit.then) {
+        char key[KEY_MAX_BYTES + 1];
         struct new_job job = make_then_job(im);
+        (void)snprintf(key, sizeof key, SUBMIT_THEN_KEY, im->batch);
+        job.options.values[JOB_OPTION_idempotency_key] = (struct job_value){key, strlen(key)};
         job.source.position = im->jobs;
         status = send_job(&s, &job);
     }

@@ -218,8 +218,6 @@ static int report_batch_outcome(const struct cli *cli, const char *name, const j
     return EXIT_JOBS;
 }
 
-#define HOW_TO_CANCEL "\nmuster: to cancel it, run: muster cancel --batch %s"
-
 void job_batch_set_interrupt_message(const char *name)
 {
     interrupt_install_sigint_message(
@@ -234,11 +232,6 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
     progress_begin(&w.line, !cli->json, 0, clock_ms());
     if (w.line.shown && print)
         job_batch_set_interrupt_message(name);
-    /* The hint differs, because only the import collects the rejected rows. */
-    else if (w.line.shown)
-        interrupt_install_sigint_message("the batch was not cancelled; to keep waiting, rerun the "
-                                         "import with --batch %s" HOW_TO_CANCEL,
-                                         name, name);
     int error = poll_until_none_pending(&w, &reply);
     progress_clear(&w.line);
     if (print && w.batch && cli->json)

@@ -33,7 +33,7 @@ bool wait_display_is_shown(const struct wait_display *w)
 
 bool wait_display_needs_polling(const struct wait_display *w)
 {
-    return w->line.shown || w->cli->json;
+    return w->line.shown || w->cli->json || w->warns_of_no_worker;
 }
 
 void wait_display_end(struct wait_display *w)
@@ -269,9 +269,20 @@ static void show_broker_unreachable(struct wait_display *w)
     (void)snprintf(w->last_state, sizeof w->last_state, "%s", text);
 }
 
+static void warn_once_of_no_worker(struct wait_display *w, struct slice job)
+{
+    if (!slice_is(field_text(field_value(job, "waits"), "reason"), "no_worker"))
+        return;
+    format_wait_reason(job, w->last_state, sizeof w->last_state);
+    cli_remark(w->cli, "job %.*s is waiting: %s", SLICE_FMT(field_text(job, "id")), w->last_state);
+    w->warns_of_no_worker = false;
+}
+
 void wait_display_show_polled_jobs(struct wait_display *w, const muster_reply_t *reply)
 {
-    if (!wait_display_needs_polling(w))
+    if (w->warns_of_no_worker && !wait_display_is_shown(w))
+        warn_once_of_no_worker(w, field_first_entry(reply));
+    if (!wait_display_is_shown(w) && !w->cli->json)
         return;
     struct field_list jobs = field_list_of(reply);
     w->pause_ms = WAIT_DISPLAY_POLL_MS + jobs.left.len / BYTES_PER_MS;

@@ -23,6 +23,7 @@ struct wait_display {
     /* the number of the attempt that started at `newest` */
     int64_t newest_attempt;
     bool since_submit; /* all attempts are news; if not set, the first poll prints only the last */
+    bool warns_of_no_worker; /* even without a terminal */
 };
 
 void wait_display_begin(struct wait_display *w, const struct cli *cli, size_t total);

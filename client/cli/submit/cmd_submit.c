@@ -230,7 +230,6 @@ const struct cli_command cmd_submit = {
         "are invalid, the command reports them, submits the rest and exits with 1. With\n"
         "--idempotency-key, you can repeat the command to submit only the missing jobs.\n\n"
         "With --lines or --null, the file is a plain list, such as file names. Each entry becomes\n"
-        "the args of one job, which a worker's command can read from $MUSTER_ARG. Start that\n"
-        "worker with --no-stdin.\n\n"
+        "the args of one job, which a worker's command can read from $MUSTER_ARG.\n\n"
         "Set an option to none to use the built-in default instead of the kind's or queue's.",
 };

@@ -1,13 +1,14 @@
 /* submit_batch.c: what `submit` does about a batch besides submitting its members: it reports a
- * batch that has ended or lacks some of the jobs, and submits the job of --then. */
+ * batch that has ended, and submits and awaits the job of --then. */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/cli/jobs/search_options.h"
+#include "client/cli/interrupt.h"
+#include "client/cli/jobs/wait_display.h"
 #include "client/cli/submit/bulk_timeout.h"
 #include "client/cli/submit/submit.h"
+#include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
-#include "proto/base/compare.h"
 
 void submit_explain_closed_batch(const struct cli *cli, const char *name)
 {
@@ -24,65 +25,12 @@ void submit_explain_closed_batch(const struct cli *cli, const char *name)
     muster_reply_destroy(&reply);
 }
 
-/* The duplicates of a file that are not in the batch that it was submitted to. */
-struct outsiders {
-    const struct cli *cli;
-    const char *batch;
-    uint64_t count;
-    uint64_t unknown; /* jobs that the broker no longer has */
-};
-
-static int count_outsiders(void *user, const uint64_t *ids, size_t count)
-{
-    struct outsiders *o = user;
-    muster_reply_t *reply;
-    int ignored, error = cli_get_previews(o->cli, ids, count, cli_timeout_ms(o->cli), &reply);
-    struct field_list jobs = field_list_of(reply);
-    uint64_t known = 0;
-    for (struct slice job; field_list_next(&jobs, &job);) {
-        if (!field_is_job(job, reply, &ignored))
-            continue;
-        known++;
-        o->count += !slice_is(field_text(job, "batch"), o->batch);
-    }
-    o->unknown += count - min_u64(count, known);
-    muster_reply_destroy(&reply);
-    return error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER ? EXIT_JOBS : 0;
-}
-
-/* Returns how many members the batch lacks to have `expected`; 0 if the broker does not say. */
-static uint64_t count_missing_members(const struct cli *cli, const char *name, uint64_t expected)
-{
-    muster_reply_t *reply;
-    const struct muster_batch_filter filter = {.name = name};
-    int error = muster_batches(cli->client, &filter, cli_timeout_ms(cli), &reply);
-    uint64_t members = error ? 0 : field_number(field_first_entry(reply), "members");
-    muster_reply_destroy(&reply);
-    return error && error != MUSTER_ENOTFOUND ? 0 : expected - min_u64(expected, members);
-}
-
-void submit_warn_of_outsiders(const struct cli *cli, const char *name, const struct buf *duplicates,
-                              uint64_t lines)
-{
-    struct outsiders o = {.cli = cli, .batch = name};
-    (void)search_for_each_id_chunk(duplicates, count_outsiders, &o);
-    if (o.unknown)
-        o.count += min_u64(o.unknown, count_missing_members(cli, name, lines - o.count));
-    if (o.count)
-        cli_remark(cli,
-                   "warning: %" PRIu64
-                   " duplicate%s not in batch %s, so later stages will not wait "
-                   "for %s or see %s; to include %s, submit with a new idempotency key",
-                   o.count, o.count == 1 ? " is" : "s are", name, o.count == 1 ? "it" : "them",
-                   o.count == 1 ? "its result" : "their results", o.count == 1 ? "it" : "them");
-}
-
 int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64_t members,
                     uint64_t *ret_id)
 {
     const char *batch = v->asked[JOB_OPTION_batch], *queue = v->asked[JOB_OPTION_queue];
     char key[KEY_MAX_BYTES + 1], expect[24], why[MESSAGE_MAX_BYTES + 1] = "";
-    (void)snprintf(key, sizeof key, "%s/then", batch);
+    (void)snprintf(key, sizeof key, SUBMIT_THEN_KEY, batch);
     (void)snprintf(expect, sizeof expect, "%" PRIu64, members);
     const char *const options[][2] = {{"queue", queue ? queue : "default"},
                                       {"after", batch},
@@ -101,4 +49,45 @@ int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64
     if (!error)
         return 0;
     return cli_error(cli, error, "cannot submit the --then job: %s", *why ? why : err_text(error));
+}
+
+#define KEEP_WAITING "the --then job has not finished; to keep waiting, run: muster wait %s"
+
+static int await_job(const struct cli *cli, uint64_t id)
+{
+    char text[MUSTER_ID_TEXT_BYTES];
+    struct wait_display waiting;
+    muster_reply_t *reply;
+    muster_id_format(id, text);
+    interrupt_install_sigint_message(KEEP_WAITING, text);
+    wait_display_begin(&waiting, cli, 1);
+    waiting.warns_of_no_worker = true;
+    int status = 0, error = wait_display_await_jobs(&waiting, &id, 1, cli_wait_ms(cli), &reply);
+    struct slice job = field_first_entry(reply);
+    const char *state = job_state_name(field_job_state(job));
+    if (error == MUSTER_ETIMEOUT)
+        status = cli_error(cli, error, KEEP_WAITING, text);
+    else if (error)
+        status = cli_reply_error(cli, error, reply, "");
+    else if (!field_job_is_gone(job, reply) && field_job_state(job) != JOB_COMPLETED)
+        status = cli_error_code(cli, EXIT_JOBS, state, "the --then job is %s; see `muster show %s`",
+                                state, text);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
+/* The job is found by its key, because a repeated import is not told its ID. */
+int submit_await_then_job(const struct cli *cli, const struct submit_values *v, const char *batch)
+{
+    char key[KEY_MAX_BYTES + 1];
+    muster_reply_t *reply;
+    const char *queue = v->asked[JOB_OPTION_queue];
+    const struct muster_filter filter = {.queue = queue ? queue : "default"};
+    const struct client_search search = {.key = key, .preview = CLI_SHORT_PREVIEW};
+    (void)snprintf(key, sizeof key, SUBMIT_THEN_KEY, batch);
+    int error = client_list(cli->client, &filter, &search, 0, bulk_timeout_ms(cli), &reply);
+    int status = error ? cli_reply_error(cli, error, reply, "") : 0;
+    uint64_t id = field_job_id(field_first_entry(reply)); /* 0: it is no longer retained */
+    muster_reply_destroy(&reply);
+    return id ? await_job(cli, id) : status;
 }

@@ -23,6 +23,7 @@
 #include "client/input/lines.h"
 #include "client/input/ndjson.h"
 #include "client/lib/client.h"
+#include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/shell_word.h"
 #include "proto/base/text/words.h"
@@ -52,15 +53,14 @@ struct bulk {
     struct line_errors refusals;
     uint64_t sent, submitted, duplicates, answered;
     uint64_t unknown, unknown_first, unknown_last; /* jobs without an answer, and their lines */
-    uint64_t left_from;           /* the first line that was not sent; 0: all were */
-    uint64_t answered_ms;         /* when the last answer arrived, or nothing was outstanding */
-    const char *away;             /* a broker that jobs wait for, as reported */
-    bool for_lowest;              /* because of their groups, unique keys or batches */
-    bool batch_ended;             /* a line was refused for that */
-    const char *suggested_flag;   /* --lines or --null, if a refused line calls for it */
-    uint64_t members;             /* lines for the batch of --batch */
-    struct buf duplicate_members; /* IDs of the earlier jobs that some of them turned out to be */
-    uint64_t then_id;             /* ID of the --then job; 0 if none was submitted */
+    uint64_t left_from;         /* the first line that was not sent; 0: all were */
+    uint64_t answered_ms;       /* when the last answer arrived, or nothing was outstanding */
+    const char *away;           /* a broker that jobs wait for, as reported */
+    bool for_lowest;            /* because of their groups, unique keys or batches */
+    bool batch_ended;           /* a line was refused for that */
+    const char *suggested_flag; /* --lines or --null, if a refused line calls for it */
+    uint64_t members;           /* new jobs in the batch of --batch */
+    uint64_t then_id;           /* ID of the --then job; 0 if none was submitted */
 };
 
 static struct bulk bulk; /* must outlive the callbacks: the client is closed at the end of main */
@@ -100,8 +100,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
         b->duplicates++;
     else
         b->submitted++;
-    if (!ack->error && ack->duplicate && job->member)
-        (void)buf_append(&b->duplicate_members, &ack->id, sizeof ack->id);
+    b->members += job->member && !ack->error && !ack->duplicate;
     file_results_on_ack(job, ack);
     b->answered_ms = clock_ms(); /* after all output, which may have had to wait */
     unlock(b);
@@ -209,7 +208,6 @@ static int take_job(struct bulk *b, bool keyed)
     const char *batch = b->values->asked[JOB_OPTION_batch];
     results->keyed = keyed;
     results->member = batch && slice_is(job_option_text(&job->options, JOB_OPTION_batch), batch);
-    b->members += results->member;
     job->on_ack = on_ack;
     job->on_end = b->values->wait ? file_results_on_end : NULL;
     job->user = results;
@@ -303,7 +301,6 @@ static int end_batch(struct bulk *b)
     progress_clear(&b->progress);
     if (b->batch_ended)
         submit_explain_closed_batch(b->cli, v->asked[JOB_OPTION_batch]);
-    submit_warn_of_outsiders(b->cli, v->asked[JOB_OPTION_batch], &b->duplicate_members, b->members);
     if (v->then && b->refusals.count)
         cli_remark(b->cli, "the --then job (%s) was not submitted because some lines were refused",
                    v->then);
@@ -438,6 +435,42 @@ static void prepare_interrupt(const struct bulk *b)
                            "(rerunning this command would submit the jobs again)");
 }
 
+/* Returns 0 if the batch does not exist, or the broker does not answer. */
+static uint64_t fetch_batch_count(const struct cli *cli, const char *name, const char *key)
+{
+    muster_reply_t *reply;
+    const struct muster_batch_filter filter = {.name = name};
+    int error = muster_batches(cli->client, &filter, bulk_timeout_ms(cli), &reply);
+    uint64_t count = error ? 0 : field_number(field_first_entry(reply), key);
+    muster_reply_destroy(&reply);
+    return count;
+}
+
+/* In a rerun, the later stages of the first run are already among the `earlier` members. */
+static bool has_gained_members(const struct bulk *b, const char *batch, uint64_t earlier)
+{
+    if (fetch_batch_count(b->cli, batch, "members") != earlier + b->members)
+        return true;
+    return b->duplicates &&
+           (fetch_batch_count(b->cli, batch, "pending") ||
+            fetch_batch_count(b->cli, batch, "parked") > b->results.states[JOB_PARKED]);
+}
+
+/* Waits for the jobs, their batch and the --then job. A member must not wait for its own batch. */
+static int await_work(struct bulk *b, uint64_t earlier)
+{
+    const char *batch = b->values->asked[JOB_OPTION_batch], *own = getenv("MUSTER_BATCH");
+    uint64_t begun_ms = clock_ms();
+    int status = file_results_await(&b->results);
+    if (!batch || (own && strcmp(own, batch) == 0) || (status && status != EXIT_JOBS))
+        return status;
+    b->cli->wait_begun_ms = begun_ms;
+    bool needs_batch = (b->then_id && !status) || has_gained_members(b, batch, earlier);
+    int batch_status = needs_batch ? job_batch_wait(b->cli, batch, false) : 0;
+    status = batch_status ? batch_status : status;
+    return status || !b->then_id ? status : submit_await_then_job(b->cli, b->values, batch);
+}
+
 static void begin(struct bulk *b, int fd, uint64_t size)
 {
     const struct submit_values *v = b->values;
@@ -449,7 +482,6 @@ static void begin(struct bulk *b, int fd, uint64_t size)
     idempotency_keys_init(&b->keys, v->asked[JOB_OPTION_idempotency_key], submit_by_content(v));
     b->keys.exact = submit_has_plain_lines(v);
     b->line.gets_key = b->keys.key != NULL;
-    buf_init(&b->duplicate_members, SIZE_MAX / 2);
     line_errors_init(&b->refusals, b->cli, &b->progress);
     file_results_init(&b->results, b->cli, v->ids, v->wait, &b->progress);
     progress_begin(&b->progress, true, size, clock_ms());
@@ -468,6 +500,8 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     int error = bulk_await_broker(cli, &b->broker);
     if (error)
         return cli_reply_error(cli, error, NULL, "");
+    const char *batch = v->asked[JOB_OPTION_batch];
+    uint64_t earlier_members = batch && v->wait ? fetch_batch_count(cli, batch, "members") : 0;
     begin(b, fd, size);
     int whole = file_format_check(cli, v, kind, &b->lines);
     int status = whole ? whole : read_all(b);
@@ -477,7 +511,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     if (interrupt_caught())
         (void)muster_client_flush(cli->client, LAST_ANSWERS_MS, NULL);
     else if (!status && v->wait)
-        status = file_results_await(&b->results);
+        status = await_work(b, earlier_members);
     muster_client_destroy(&cli->client); /* no callback runs after this, so the counts are final */
     if (cli->json && v->ids)
         fputs("],", stdout);
@@ -488,7 +522,6 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     ndjson_fini(&b->line);
     idempotency_keys_fini(&b->keys);
     file_results_fini(&b->results);
-    buf_fini(&b->duplicate_members);
     interrupt_exit_if_caught();
     return status ? status : b->refusals.count ? EXIT_JOBS : EXIT_DONE;
 }
