@@ -132,6 +132,8 @@ void cli_print_json_raw(struct slice value);
 /* Prints a result for --raw: a string without quotes or escapes, nothing for null, and any other
  * value as JSON. Only a terminal gets "?" for control characters. */
 void cli_print_raw_result(const struct cli *cli, struct slice result);
+/* Call after printing a job's result. Returns 0, or the exit status if the worker has cut it. */
+int cli_check_result(const struct cli *cli, uint64_t id, struct slice result);
 /* Prints a tree as a line of JSON, and takes the reference to it. */
 void cli_print_tree(FILE *out, json_t *tree);
 

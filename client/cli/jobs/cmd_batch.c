@@ -157,6 +157,7 @@ static const struct option_row results_rows[] = {
 struct results_out {
     const struct cli *cli;
     bool raw, found;
+    int status; /* for the first result that was cut */
 };
 
 static int print_result(void *user, struct slice entry)
@@ -167,6 +168,8 @@ static int print_result(void *user, struct slice entry)
     else
         cli_print_json(entry);
     out->found = true;
+    if (!out->status)
+        out->status = cli_check_result(out->cli, field_job_id(entry), field_value(entry, "result"));
     return 0;
 }
 
@@ -182,7 +185,7 @@ static int run_results(struct cli *cli, const void *values, char **args, int cou
     if (!status && !out.found)
         cli_note(cli, "no results; a result is kept only when a member submitted with "
                       "--keep-result completes");
-    return status;
+    return status ? status : out.status;
 }
 
 const struct cli_command cmd_batch_show = {

@@ -256,6 +256,8 @@ void jobs_take(struct jobs_out *out, struct slice entry)
         cli_print_json_raw(entry);
     else if (!refused)
         add_to_page(out, entry);
+    if (out->cli->json && out->read_only && !out->status) /* `wait` has printed the result */
+        out->status = cli_check_result(out->cli, field_job_id(entry), field_value(entry, "result"));
     out->count++;
     if (refused)
         jobs_refuse(out, entry);

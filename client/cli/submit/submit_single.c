@@ -197,7 +197,7 @@ static int print_job_result_or_error(const struct single *s, const char *state, 
             cli_print_json(result);
         else
             printf("null\n");
-        return EXIT_DONE;
+        return cli_check_result(s->cli, s->ack.id, result);
     }
     return cli_error_code(s->cli, EXIT_JOBS, state, "job %s is %s%s%s%s%s", id, state,
                           *code ? ": " : "", code, *message ? ": " : "", message);
@@ -228,7 +228,8 @@ static int print_job_end_json(const struct single *s, const struct new_job *job)
     wire_map_end(&map);
     cli_print_json(buf_slice(&out));
     buf_fini(&out);
-    return strcmp(s->state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
+    int status = cli_check_result(s->cli, s->ack.id, buf_slice(&s->result));
+    return strcmp(s->state, "completed") == 0 ? status : EXIT_JOBS;
 }
 
 /* Prints a job's map as JSON, with "duplicate": true added if the submit was a duplicate. */
@@ -262,7 +263,8 @@ static int print_job_from_reply(const struct single *s, const muster_reply_t *re
     if (!s->cli->json)
         return print_job_result_or_error(s, state, code, message, field_value(entry, "result"));
     print_json_with_duplicate_flag(s, entry);
-    return strcmp(state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
+    int status = cli_check_result(s->cli, s->ack.id, field_value(entry, "result"));
+    return strcmp(state, "completed") == 0 ? status : EXIT_JOBS;
 }
 
 static int report_timeout(const struct single *s)

@@ -2,6 +2,7 @@
 no result was cut."""
 import json
 import signal
+from typing import Any
 
 from lib.cluster import Case
 from lib.main import main
@@ -93,6 +94,29 @@ class LaterStages(Work):
     def test_a_member_does_not_wait_for_its_own_batch(self) -> None:
         self.muster(*self.submit_words("nested", "a\n"))
         self.assertEqual(self.json("batch", "show", "b")["completed"], 2)
+
+
+class CutResults(Case):
+    settings = {"max-payload": "4096"}
+
+    def assert_cut(self, *words: Any) -> str:
+        told = self.muster(*words, status=5)
+        self.assertIn("[cut: the output had 5000 bytes]", told.out)
+        self.assertRegex(told.err, r"the result of job \w+ was cut")
+        return str(told.out)
+
+    def test_every_command_prints_the_result_and_fails(self) -> None:
+        self.cluster.start_worker(kinds={"big": "printf %5000s x", "small": "echo whole"})
+        member = "--batch=b", "--keep-result", "--wait"
+        for number, flags in enumerate(([], ["--raw"], ["--json"])):
+            for _ in "first", "duplicate":
+                self.assert_cut("submit", "big", f"--idempotency-key={number}", *member, *flags)
+        self.muster("submit", "small", *member)
+        self.assertIn("whole", self.assert_cut("batch", "results", "b"))
+        self.assertIn("whole", self.assert_cut("batch", "results", "b", "--raw"))
+        job = self.submit("big")
+        self.assert_cut("wait", job, "--json")
+        self.muster("wait", job)  # prints no result
 
 
 if __name__ == "__main__":

@@ -128,7 +128,7 @@ class Contract(Case):
         self.assertEqual(self.done("bytes")["result"], "\N{REPLACEMENT CHARACTER}ok")
         self.assertEqual(self.done("digits")["result"], 12345678901234567890)
         for kind in ("long", "cut"):
-            job = self.done(kind)
+            job = self.done(kind, status=5)
             self.assertEqual(job["state"], "completed")
             text = job["result"]
             self.assertLessEqual(len(text), MAX_PAYLOAD)

@@ -219,7 +219,7 @@ class Misbehaving(Served):
                 ("big", 5000, 4000, "x\n[cut: the output had 5000 bytes]"),
                 ("big", 3000000, 4000, "x\n[cut: the output had 3000000 bytes]"),
                 ("raw", numbers, len(numbers), "1.5]")):
-            job = self.run_job(kind, args)
+            job = self.run_job(kind, args, status=5 if kind == "big" else 0)
             self.assertEqual(job["failures"], 0)
             self.assertEqual(job["result"][-len(end):], end)
             self.assertGreaterEqual(len(job["result"]), length)
