@@ -59,7 +59,7 @@ static void note_warning(void *user, const struct entry_fault *doubt)
 static int read_words(const char *name, char **words, int count)
 {
     struct values values = {0};
-    const struct option_set set = {rows, &values};
+    const struct option_set set = {rows, &values, false};
     buf_reset(&out);
     warned[0] = '\0';
     for (int at = 0; at < count;) {
