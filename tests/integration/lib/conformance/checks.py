@@ -73,6 +73,21 @@ class Checks:
         self.assertFits(client.ask("submit", kind="two words", args=1),
                         {"thrown": {"code": "invalid"}})
 
+    def check_duplicates_in_other_batches(self, client, prefix):
+        """Checks that a duplicate is refused if its batch would miss the job's end or result."""
+        def submit(key, batch, **options):
+            return client.ask("submit", kind="echo", args=1, options={
+                "idempotency_key": f"{prefix}/{key}", "batch": f"{prefix}/{batch}", **options})
+        conflict = {"thrown": {"code": "key_conflict", "may_exist": False}}
+        waiting = submit("waiting", "a", delay="1h")["id"]
+        self.assertFits([submit("waiting", "a"), submit("waiting", "b")],
+                        [{"id": waiting, "duplicate": True}, conflict])
+        client.ask("cancel", id=waiting)
+        done = submit("done", "c")["id"]
+        client.ask("wait", id=done)
+        self.assertFits([submit("done", "d"), submit("done", "d", keep_result=True)],
+                        [{"id": done, "duplicate": True}, conflict])
+
     def check_tied_keys(self, client, prefix):
         def submit(kind, args, **options):
             return client.ask("submit", kind=kind, args=args, options=options)

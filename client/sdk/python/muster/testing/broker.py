@@ -71,6 +71,10 @@ class FakeBroker:
         elif request != (kind, args) and not until:
             raise MusterError("the idempotency key was already used with a different kind "
                               "or different args", "key_conflict")
+        elif job.batch not in (None, stored.batch) and (
+                stored.state != "completed" or get("keep_result")):
+            raise MusterError("the idempotency key belongs to a job that is not in batch "
+                              f"{job.batch}", "key_conflict")
         return stored
 
     def _add_or_merge(self, job: FakeJob) -> FakeJob:

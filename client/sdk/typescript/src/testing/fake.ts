@@ -130,6 +130,11 @@ export class Fake implements FakeBackend {
           "the idempotency key was already used with a different kind or different args";
         return new SubmitError(new MusterError("key_conflict", message), false, key as string);
       }
+      const isNeeded = known?.job.state !== "completed" || own.options.keepResult;
+      if (known && own.batch && known.job.batch !== own.batch && isNeeded) {
+        const message = `the idempotency key belongs to a job that is not in batch ${own.batch}`;
+        return new SubmitError(new MusterError("key_conflict", message), false, key as string);
+      }
       const refusal = !known && this.#findBatchRefusal(own);
       if (refusal) return new SubmitError(refusal, false, key ?? id);
       const job = known?.job ?? this.#addOrMerge({ job: own, definition, args });
