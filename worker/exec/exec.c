@@ -424,7 +424,7 @@ static void log_killed_daemons(struct exec *x)
 static void conclude(struct exec *x)
 {
     report_lines_repeat_warnings(&x->reports);
-    if (x->end.killed_leftovers && !x->end.killed_in_group)
+    if (x->end.killed_leftovers && !x->end.killed_work)
         log_killed_daemons(x);
     if (x->end.status)
         exec_stop_if_host_shuts_down(x->run, x->command, &x->end);

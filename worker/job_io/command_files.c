@@ -112,7 +112,7 @@ static bool precedes_program(const char *word)
     return is_assignment || strcmp(word, "exec") == 0 || strcmp(basename(word), "env") == 0;
 }
 
-/* Writes the first program's path to `ret`, unless it is missing or not known. */
+/* If the program is there, `ret` is its path. It is empty if the program is not known. */
 static bool first_program_is_missing(struct shell_words *w, char ret[PATH_MAX])
 {
     *ret = 0;
@@ -132,6 +132,8 @@ bool command_first_program_is_missing(const char *command, struct slice kind)
     struct shell_words w = {.rest = command, .kind = kind};
     char path[PATH_MAX], head[HEAD_BYTES];
 
+    if (shell_has_operator(command, ";") || shell_has_operator(command, "|"))
+        return false; /* the other programs run all the same */
     if (first_program_is_missing(&w, path))
         return true;
     if (file_read_start(path, head, sizeof head) < 0 ||

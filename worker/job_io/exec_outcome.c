@@ -57,7 +57,7 @@ bool exec_not_executable(int status)
 static const struct ending *ending_of(const struct command *command,
                                       const struct reaper_answer *end)
 {
-    if (end->killed_in_group)
+    if (end->killed_work)
         return &work_killed;
     if (exec_not_executable(end->status) &&
         command_first_program_is_missing(command->text, run_current()->lane->kind))

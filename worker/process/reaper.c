@@ -21,11 +21,11 @@
 struct reaper {
     struct launcher *launcher;
     int control, signals;
-    pid_t command;   /* also its process group */
-    bool finishes;   /* the request was REAPER_FINISH */
-    bool ended;      /* the command has ended, and its group has been killed */
-    bool long_lived; /* the command runs many jobs, as with --serve and --app */
-    bool killed_leftovers, killed_in_group; /* as in struct reaper_answer */
+    pid_t command;                      /* also its process group */
+    bool finishes;                      /* the request was REAPER_FINISH */
+    bool ended;                         /* the command has ended, and its group has been killed */
+    bool long_lived;                    /* the command runs many jobs, as with --serve and --app */
+    bool killed_leftovers, killed_work; /* as in struct reaper_answer */
     int status;
 };
 
@@ -45,7 +45,7 @@ static void answer(const struct reaper *r, int error, bool again)
                               .status = r->status,
                               .again = again,
                               .killed_leftovers = r->killed_leftovers,
-                              .killed_in_group = r->killed_in_group,
+                              .killed_work = r->killed_work,
                               .got_sigterm = !error && take_pending_sigterm()};
 
     (void)!send(r->control, &a, sizeof a, MSG_NOSIGNAL);
@@ -80,23 +80,14 @@ static bool await_children(const struct reaper *r, pid_t which, uint64_t until_m
     }
 }
 
-static bool has_child_in_group(const struct reaper *r)
-{
-    pid_t ended;
-
-    while ((ended = waitpid(-r->command, NULL, WNOHANG)) > 0)
-        continue;
-    return ended == 0;
-}
-
 /* Gives the remaining processes of a successful command time to end, such as the `tee` that writes
  * its log. Those outside its group are left to tree_end(). */
 static void end_leftovers(struct reaper *r)
 {
     r->killed_leftovers = !await_children(r, -1, clock_ms() + REAPER_LEFTOVER_GRACE_MS);
-    r->killed_in_group = r->killed_leftovers && has_child_in_group(r);
+    r->killed_work = r->killed_leftovers && tree_has_child_in_session();
     /* The group's ID cannot have been reused while one of our children is in the group. */
-    if (r->killed_in_group)
+    if (r->killed_leftovers && waitpid(-r->command, NULL, WNOHANG) == 0)
         kill(-r->command, SIGKILL);
 }
 
@@ -252,7 +243,7 @@ static void take_next(struct reaper *r)
         _exit(0);
     if (got < 0)
         return; /* a request that arrived too late for the last command */
-    r->killed_leftovers = r->killed_in_group = false;
+    r->killed_leftovers = r->killed_work = false;
     if (count == spawn_request_stream_count(&request.job)) {
         run(r, &request, streams);
         return;

@@ -1,4 +1,4 @@
-/* shell.c: searches a command for `&>` and line ends without parsing it, and PATH for programs. */
+/* shell.c: searches a command for operators and lines without parsing it, and PATH for programs. */
 #include "worker/process/shell.h"
 
 #include <stdio.h>
@@ -10,39 +10,36 @@
 #define SPACE        " \t\r\n"
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" /* as in sh */
 
-/* A quote counts only if its line closes it, so that the apostrophe in a comment hides nothing. */
-static bool opens_quote(const char *at)
-{
-    return (*at == '\'' || *at == '"') && memchr(at + 1, *at, strcspn(at + 1, "\n"));
-}
-
-static const char *find_unquoted(const char *command, const char *part)
+bool shell_has_operator(const char *command, const char *symbol)
 {
     char open_quote = 0;
 
+    if (shell_has_several_lines(command))
+        return strstr(command, symbol);
     for (const char *at = command; *at; at++) {
         if (*at == '\\' && open_quote != '\'' && at[1])
             at++;
         else if (*at == open_quote)
             open_quote = 0;
-        else if (!open_quote && opens_quote(at))
+        else if (!open_quote && (*at == '\'' || *at == '"'))
             open_quote = *at;
-        else if (!open_quote && strncmp(at, part, strlen(part)) == 0)
-            return at;
+        else if (!open_quote && strncmp(at, symbol, strlen(symbol)) == 0)
+            return true;
     }
-    return NULL;
+    return false;
 }
 
 bool shell_needs_bash(const char *command)
 {
-    return find_unquoted(command, "&>");
+    return shell_has_operator(command, "&>");
 }
 
 bool shell_has_several_lines(const char *command)
 {
-    const char *line_end = find_unquoted(command + strspn(command, SPACE), "\n");
-
-    return line_end && line_end[strspn(line_end, SPACE)];
+    for (const char *at = command + strspn(command, SPACE); (at = strchr(at, '\n')); at++)
+        if (at[-1] != '\\' && at[strspn(at, SPACE)])
+            return true;
+    return false;
 }
 
 bool shell_can_execute(const char *path)

@@ -5,7 +5,10 @@
 #include <limits.h>
 #include <stdbool.h>
 
-/* Whether the command has Bash's `&>` outside quotes. A POSIX shell reads it as `&` and `>`, runs
+/* Whether the command has this symbol outside quotes. In several lines, it counts anywhere, since a
+ * comment or a here-document may have a lone apostrophe. */
+bool shell_has_operator(const char *command, const char *symbol);
+/* Whether the command has Bash's `&>`. A POSIX shell reads it as `&` and `>`, runs
  * the program in the background, and reports success. */
 bool shell_needs_bash(const char *command);
 /* Whether the command has more than one line. A line that ends in a backslash continues. */

@@ -17,6 +17,9 @@
 #define GIVE_UP_ROUNDS 10
 #define DEPTH_MAX      64u
 
+/* Looks at a child or acts on it, and returns whether it counts. */
+typedef bool child_fn(const struct tree_keep *keep, pid_t pid);
+
 static bool kept(const struct tree_keep *keep, pid_t pid)
 {
     for (size_t i = 0; keep && i < keep->count; i++)
@@ -25,13 +28,13 @@ static bool kept(const struct tree_keep *keep, pid_t pid)
     return false;
 }
 
-static size_t kill_one(const struct tree_keep *keep, pid_t pid)
+static bool kill_one(const struct tree_keep *keep, pid_t pid)
 {
     return pid > 1 && !kept(keep, pid) && kill(pid, SIGKILL) == 0;
 }
 
 /* Uses the kernel's list of our children; returns false if there is none. */
-static bool kill_listed(const struct tree_keep *keep, size_t *ret_killed)
+static bool count_listed(child_fn *visit, const struct tree_keep *keep, size_t *ret_count)
 {
     char path[64];
     long pid;
@@ -42,7 +45,7 @@ static bool kill_listed(const struct tree_keep *keep, size_t *ret_killed)
     if (!f)
         return false;
     while (fscanf(f, "%ld", &pid) == 1)
-        *ret_killed += kill_one(keep, (pid_t)pid);
+        *ret_count += visit(keep, (pid_t)pid);
     fclose(f);
     return true;
 }
@@ -95,7 +98,7 @@ void tree_resume(pid_t ancestor)
     closedir(proc);
 }
 
-static void kill_found(const struct tree_keep *keep, size_t *ret_killed)
+static void count_found(child_fn *visit, const struct tree_keep *keep, size_t *ret_count)
 {
     DIR *proc = opendir("/proc");
     const struct dirent *entry;
@@ -104,17 +107,33 @@ static void kill_found(const struct tree_keep *keep, size_t *ret_killed)
         return;
     while ((entry = readdir(proc)))
         if (isdigit((unsigned char)entry->d_name[0]) && parent_of(entry->d_name) == getpid())
-            *ret_killed += kill_one(keep, (pid_t)strtol(entry->d_name, NULL, 10));
+            *ret_count += visit(keep, (pid_t)strtol(entry->d_name, NULL, 10));
     closedir(proc);
+}
+
+static size_t count_children(child_fn *visit, const struct tree_keep *keep)
+{
+    size_t count = 0;
+
+    if (!count_listed(visit, keep, &count))
+        count_found(visit, keep, &count);
+    return count;
 }
 
 size_t tree_kill_children(const struct tree_keep *keep)
 {
-    size_t killed = 0;
+    return count_children(kill_one, keep);
+}
 
-    if (!kill_listed(keep, &killed))
-        kill_found(keep, &killed);
-    return killed;
+static bool is_in_our_session(const struct tree_keep *keep, pid_t pid)
+{
+    (void)keep;
+    return getsid(pid) == getsid(0);
+}
+
+bool tree_has_child_in_session(void)
+{
+    return count_children(is_in_our_session, NULL) > 0;
 }
 
 bool tree_end(void)

@@ -16,6 +16,9 @@ struct tree_keep {
 /* Sends SIGKILL to all children of this process, except those to keep. Returns how many were
  * signalled, without those that we may not signal (such as set-user-ID programs). */
 size_t tree_kill_children(const struct tree_keep *keep);
+/* Whether a child is still in our session. A daemon starts its own, whereas a program such as
+ * `timeout` only leaves the process group. */
+bool tree_has_child_in_session(void);
 /* Kills and reaps children until there are none (returns true), or none that we may kill. Only for
  * single-threaded processes. */
 bool tree_end(void);

@@ -114,7 +114,7 @@ class Shell(CommandCase):
     def test_a_redirection_of_both_streams_keeps_the_exit_status(self):
         self.write("backup", "echo refused >&2; exit 3")
         commands = ["./backup &> log", """echo "it's" '\\'; ./backup &>> log""",
-                    "# don't ask\n./backup &>>log", "sh -c '\nexit 3\n' &> /dev/null"]
+                    "# don't ask\n./backup &>>log", "sh -c '\nexit 3\n' &> 'quoted'"]
         for command, job in zip(commands, self.run_each(commands)):
             self.assertEqual((job["state"], job["error"]["code"]), ("parked", "exit_3"), command)
         self.assertIn("refused\n", (self.cluster.folder / "log").read_text())
@@ -158,7 +158,7 @@ class MissingProgram(CommandCase):
         self.write("windows", "#!/bin/sh\r\ntrue\r\n")
         commands = ["absent", "exec ./absent -v", "./notes", "./home", "A=1 env B=2 absent", "old",
                     "./by-env", "./windows", "cd home && ./by-env", "~/absent >> log 2>&1",
-                    "./$MUSTER_KIND", "# first\n2>/dev/null absent\n"]
+                    "./$MUSTER_KIND", "# first\n2>/dev/null absent\n", "absent 'a;b' && true"]
         expected = [("released", "not_executable")] * 3 + [("failed", "not_executable")]
         self.assertEqual(self.outcomes(commands), dict.fromkeys(commands, expected))
 
@@ -170,7 +170,8 @@ class MissingProgram(CommandCase):
             "PATH=bin:$PATH near", "export A=1; ./send", ". ./send", "set -u\n./send",
             "exec >> log 2>&1\n./send", "for a in 1; do ./send; done", "{ ./send; }", "./sen?",
             "go () { ./send; }; go", "D=bin; $D/near", "env -u A ./send", "A=$((1+2)) ./send",
-            "cd $(echo bin); ./near", "cd absent; ./send", "[ -d . ] && ./send"]
+            "cd $(echo bin); ./near", "cd absent; ./send", "[ -d . ] && ./send",
+            "absent start; ./send", "absent || ./send", "absent | ./send"]
         self.assertEqual(self.outcomes(commands),
                          dict.fromkeys(commands, [("failed", "exit_127")]))
         self.assertEqual((self.cluster.folder / "home/sent").read_text(), "sent\n" * len(commands))
@@ -255,7 +256,8 @@ class Leftovers(CommandCase):
 
     def test_killed_work_parks_the_job(self):
         self.write("export", "echo begun; sleep 1000 &")
-        for job in self.run_each(["echo begun; sleep 1000 &", "./export; setsid sleep 1000 &"],
+        for job in self.run_each(["echo begun; sleep 1000 &", "./export; setsid sleep 1000 &",
+                                  "echo begun; timeout 1000 sleep 1000 &"],
                                  "--max-attempts", "5"):
             self.assertEqual((job["state"], job["error"]["code"], len(job["attempts"])),
                              ("parked", "background_killed", 1))
