@@ -192,21 +192,6 @@ static int delete_some(struct jobs_out *out, const uint64_t *ids, size_t count, 
     return status;
 }
 
-static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked_values *v)
-{
-    const struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
-    struct buf ids;
-    buf_init(&ids, SIZE_MAX / 2);
-    int status = search_collect_ids(cli, &v->found, filter, 1u << JOB_PARKED, UINT64_MAX, &ids);
-    size_t count = ids.len / sizeof(uint64_t);
-    for (size_t at = 0, some; at < count && !status; at += some) {
-        some = jobs_order_size(cli, buf_as_id_array(&ids) + at, count - at);
-        status = delete_some(out, buf_as_id_array(&ids) + at, some, false);
-    }
-    buf_fini(&ids);
-    return status ? status : search_fail_if_broker_absent(cli, &v->found);
-}
-
 /* ---- both ---- */
 
 /* "no parked jobs of kind K in queue Q" */
@@ -231,13 +216,11 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
     out.retried = out.strict = !remove;
     out.idle = order->idle;
     out.sum = v->all && cli->terminal && !cli->json;
-    if (v->all && count == 0)
-        status = remove       ? delete_all(cli, &out, v)
-                 : by_listing ? retry_found(cli, order, &out, v)
-                              : retry_all(cli, order, &out, v);
+    if (v->all && !remove)
+        status = by_listing ? retry_found(cli, order, &out, v) : retry_all(cli, order, &out, v);
     for (size_t at = 0, some; at < count && !status; at += some) {
         some = jobs_order_size(cli, ids + at, count - at);
-        status = remove ? delete_some(&out, ids + at, some, true)
+        status = remove ? delete_some(&out, ids + at, some, !v->all)
                         : retry_ids(&out, order->action, ids + at, some, true);
     }
     int missing = jobs_end(&out);
@@ -250,16 +233,15 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
 }
 
 /* Deletes only the jobs that were counted, and none that are parked while a person thinks. */
-static int delete_reviewed(struct cli *cli, const struct parked_values *v)
+static int delete_found(struct cli *cli, const struct parked_values *v)
 {
     const struct muster_filter filter = {.queue = v->queue, .kind = v->kind};
     struct buf ids;
     buf_init(&ids, SIZE_MAX / 2);
     int status = search_collect_ids(cli, &v->found, filter, 1u << JOB_PARKED, UINT64_MAX, &ids);
-    status = status ? status : review_jobs(cli, &v->found, v->queue, "delete", &ids);
-    if (!status && !v->found.dry_run && !ids.len)
-        tell_none(cli, &parked_delete, v);
-    else if (!status && !v->found.dry_run)
+    if (!status && review_is_needed(cli, &v->found))
+        status = review_jobs(cli, &v->found, v->queue, "delete", &ids);
+    if (!status && !v->found.dry_run)
         status =
             carry_out(cli, &parked_delete, v, buf_as_id_array(&ids), ids.len / sizeof(uint64_t));
     buf_fini(&ids);
@@ -280,8 +262,8 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
         return EXIT_USAGE;
     int status = v->all ? 0 : cli_ids(cli, order->command, args, count, &ids);
     status = status ? status : search_check_and_connect(cli, order->command, &v->found);
-    if (!status && order == &parked_delete && review_is_needed(cli, &v->found))
-        status = delete_reviewed(cli, v);
+    if (!status && order == &parked_delete && v->all)
+        status = delete_found(cli, v);
     else if (!status)
         status = carry_out(cli, order, v, ids, (size_t)count);
     free(ids);

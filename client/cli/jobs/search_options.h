@@ -73,7 +73,7 @@ int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before);
 int search_collect_ids(const struct cli *cli, const struct search_values *v,
                        struct muster_filter filter, unsigned states, uint64_t before,
                        struct buf *ids);
-/* Returns the IDs that search_collect_ids() has appended. */
+/* Returns the IDs that search_collect_ids() has found. */
 const uint64_t *buf_as_id_array(const struct buf *ids);
 /* Calls `on_chunk` with the IDs, as many at a time as a request may have. `on_chunk` returns 0 or
  * the exit status. */
