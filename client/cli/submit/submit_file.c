@@ -435,25 +435,33 @@ static void prepare_interrupt(const struct bulk *b)
                            "(rerunning this command would submit the jobs again)");
 }
 
-/* Returns 0 if the batch does not exist, or the broker does not answer. */
-static uint64_t fetch_batch_count(const struct cli *cli, const char *name, const char *key)
+struct member_counts {
+    uint64_t all, pending, parked, lost;
+};
+
+/* The counts are 0 if the batch does not exist, or the broker does not answer. */
+static struct member_counts fetch_member_counts(const struct cli *cli, const char *name)
 {
     muster_reply_t *reply;
     const struct muster_batch_filter filter = {.name = name};
     int error = muster_batches(cli->client, &filter, bulk_timeout_ms(cli), &reply);
-    uint64_t count = error ? 0 : field_number(field_first_entry(reply), key);
+    struct slice batch = error ? SLICE_EMPTY : field_first_entry(reply);
+    struct member_counts counts = {field_number(batch, "members"), field_number(batch, "pending"),
+                                   field_number(batch, "parked"), field_number(batch, "lost")};
     muster_reply_destroy(&reply);
-    return count;
+    return counts;
 }
 
-/* In a rerun, the later stages of the first run are already among the `earlier` members. */
+/* In a rerun, the later stages of the first run are already among the `earlier` members. They show
+ * as incomplete members other than the file's parked jobs and the lost ones that it has replaced.
+ */
 static bool has_gained_members(const struct bulk *b, const char *batch, uint64_t earlier)
 {
-    if (fetch_batch_count(b->cli, batch, "members") != earlier + b->members)
+    struct member_counts now = fetch_member_counts(b->cli, batch);
+    if (now.all != earlier + b->members)
         return true;
     return b->duplicates &&
-           (fetch_batch_count(b->cli, batch, "pending") ||
-            fetch_batch_count(b->cli, batch, "parked") > b->results.states[JOB_PARKED]);
+           (now.pending || now.parked > b->results.states[JOB_PARKED] || now.lost > b->members);
 }
 
 /* Waits for the jobs, their batch and the --then job. A member must not wait for its own batch. */
@@ -501,7 +509,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     if (error)
         return cli_reply_error(cli, error, NULL, "");
     const char *batch = v->asked[JOB_OPTION_batch];
-    uint64_t earlier_members = batch && v->wait ? fetch_batch_count(cli, batch, "members") : 0;
+    uint64_t earlier_members = batch && v->wait ? fetch_member_counts(cli, batch).all : 0;
     begin(b, fd, size);
     int whole = file_format_check(cli, v, kind, &b->lines);
     int status = whole ? whole : read_all(b);

@@ -84,6 +84,20 @@ class LaterStages(Work):
         self.cluster.start_worker(name="late", kinds={"late": "true"})
         self.muster(*words)
 
+    def test_a_rerun_fails_after_a_later_stage_was_cancelled(self) -> None:
+        words = self.submit_words("first", "late\n", "--idempotency-key=k")
+        self.muster(*words, "--timeout=1s", status=6)
+        wait_for(lambda: self.json("list", "--kind=late"), "the later stage")
+        self.muster("cancel", "--kind=late")
+        self.muster(*words, status=1)
+
+    def test_a_rerun_replaces_its_own_cancelled_job(self) -> None:
+        words = self.submit_words("late", "a\nb\n", "--idempotency-key=k")
+        self.muster(*(word for word in words if word != "--wait"))
+        self.muster("cancel", self.json("list", "--kind=late")[0]["id"])
+        self.cluster.start_worker(name="late", kinds={"late": "true"})
+        self.muster(*words)
+
     def test_earlier_members_do_not_matter(self) -> None:
         self.submit("late", "--batch=b")
         self.muster(*self.submit_words("part", "a\n"))
