@@ -112,7 +112,7 @@ module Muster
 
     def store_job(job, key)
       known = find_key_holder(job, key)
-      known&.check_batch_of_duplicate(job)
+      Batch.check_duplicate(job, known) if known
       stored = known || merge_duplicate(job) || add_job(job)
       use = [stored, [job.kind, job.args], job.options[:idempotency_until]]
       @keys[[job.queue, key]] = use if key && !known

@@ -7,6 +7,15 @@ module Muster
     class Batch
       attr_reader :members
 
+      # Refuses a duplicate whose batch would miss the end or the result of the earlier job.
+      def self.check_duplicate(job, earlier)
+        return if [nil, earlier.batch].include?(job.batch)
+        return if earlier.state == "completed" && !job.options[:keep_result]
+
+        raise Error.new("the idempotency key belongs to a job that is not in batch #{job.batch}",
+                        code: "key_conflict")
+      end
+
       def initialize(name)
         @name = name
         @members = []

@@ -64,14 +64,6 @@ module Muster
         state == "cancelled" || (state == "completed" && over)
       end
 
-      def check_batch_of_duplicate(job)
-        return if [nil, batch].include?(job.batch)
-        return if state == "completed" && !job.options[:keep_result]
-
-        raise Error.new("the idempotency key belongs to a job that is not in batch #{job.batch}",
-                        code: "key_conflict")
-      end
-
       def matches?(filter)
         own = { **options, **to_h }
         filter.all? { |key, value| key == :before ? id < value.to_s : own[key] == value.to_s }
