@@ -218,11 +218,14 @@ static int report_batch_outcome(const struct cli *cli, const char *name, const j
     return EXIT_JOBS;
 }
 
-void job_batch_set_interrupt_message(const char *name)
+void job_batch_set_interrupt_message(const char *name, uint64_t then_id)
 {
-    interrupt_install_sigint_message(
-        "the batch was not cancelled; to keep waiting, run: muster wait --batch %s" HOW_TO_CANCEL,
-        name, name);
+    char id[MUSTER_ID_TEXT_BYTES] = "";
+    if (then_id)
+        muster_id_format(then_id, id);
+    interrupt_install_sigint_message("the batch was not cancelled; to keep waiting, run: muster "
+                                     "wait --batch %s%s%s" HOW_TO_CANCEL,
+                                     name, then_id ? " && muster wait " : "", id, name);
 }
 
 int job_batch_wait(struct cli *cli, const char *name, bool print)
@@ -231,7 +234,7 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
     muster_reply_t *reply = NULL;
     progress_begin(&w.line, !cli->json, 0, clock_ms());
     if (w.line.shown && print)
-        job_batch_set_interrupt_message(name);
+        job_batch_set_interrupt_message(name, 0);
     int error = poll_until_none_pending(&w, &reply);
     progress_clear(&w.line);
     if (print && w.batch && cli->json)

@@ -17,7 +17,8 @@ int job_batch_fetch_results(const struct cli *cli, const char *name, job_batch_r
 int job_batch_wait(struct cli *cli, const char *name, bool print);
 
 #define HOW_TO_CANCEL "\nmuster: to cancel it, run: muster cancel --batch %s"
-/* Makes Ctrl-C say how to keep waiting for the batch, and how to cancel it. */
-void job_batch_set_interrupt_message(const char *name);
+/* Makes Ctrl-C say how to keep waiting for the batch and its --then job (0: none), and how to
+ * cancel the batch. */
+void job_batch_set_interrupt_message(const char *name, uint64_t then_id);
 
 #endif

@@ -424,7 +424,7 @@ static void prepare_interrupt(const struct bulk *b)
     if (!b->values->wait || !b->progress.shown)
         return;
     if (b->values->asked[JOB_OPTION_batch]) {
-        job_batch_set_interrupt_message(b->values->asked[JOB_OPTION_batch]);
+        job_batch_set_interrupt_message(b->values->asked[JOB_OPTION_batch], b->then_id);
         return;
     }
     interrupt_install_sigint_message(

@@ -135,6 +135,8 @@ class OneJob(Case):
                  "; to keep waiting, run `muster wait` with the IDs above"),
                 ([*file, "--batch=b"], "0 jobs ended", batch_hints),
                 (["wait", "--batch=b"], "no worker", batch_hints),
+                ([*file, "--batch=c", "--then=report"], "0 jobs ended",
+                 r"run: muster wait --batch c && muster wait \w{13}\s"),
                 (file, "0 jobs ended", "with the IDs from `muster list`.*submit the jobs again")):
             with self.subTest(words):
                 terminal = Terminal(self.cluster, *words)
