@@ -81,19 +81,23 @@ static bool is_letter_or_digit(struct slice text, size_t at)
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || c >= 0x80;
 }
 
-/* Whether a word continues past a match. `next` is the byte beside the match, and `beyond` is the
- * one after that. A dash, colon or dot joins two parts into one word, as in a time or a UUID. */
-static bool continues_word(struct slice text, size_t next, size_t beyond)
+/* Whether a word continues past a match. `edge` is the match's first or last byte, `next` is the
+ * byte beside it, and `beyond` is the one after that. A dash, colon or dot joins two parts into one
+ * word, as in a time or a UUID. So do _ and +, as in an email address, except beside a number,
+ * which user_471 only labels. */
+static bool continues_word(struct slice text, size_t edge, size_t next, size_t beyond)
 {
-    bool joins = next < text.len && memchr("-:.", text.data[next], 3);
+    bool is_digit = text.data[edge] >= '0' && text.data[edge] <= '9';
+    struct slice joiners = slice_str(is_digit ? "-:." : "-:._+");
+    bool joins = next < text.len && memchr(joiners.data, text.data[next], joiners.len);
     return is_letter_or_digit(text, joins ? beyond : next);
 }
 
 static bool is_whole_word(struct slice text, const struct text_search_word *w, size_t last)
 {
     size_t first = last + 1 - w->word.len;
-    return (w->starts_inside || !continues_word(text, first - 1, first - 2)) &&
-           (w->ends_inside || !continues_word(text, last + 1, last + 2));
+    return (w->starts_inside || !continues_word(text, first, first - 1, first - 2)) &&
+           (w->ends_inside || !continues_word(text, last, last + 1, last + 2));
 }
 
 static bool contains_word(struct slice text, const struct text_search_word *w, bool whole)

@@ -161,6 +161,14 @@ static bool has_whole_words(const char *words, struct slice value)
     return text_search_in_value(&s, value);
 }
 
+static void test_an_address_is_not_found_inside_another(void **state)
+{
+    (void)state;
+    assert_true(has_whole_words("ann@a.org", BYTES("\xab<ann@a.org>")));
+    assert_false(has_whole_words("ann@a.org", BYTES("\xacjo_ann@a.org")));
+    assert_false(has_whole_words("ann@a.org", BYTES("\xacjo+ann@a.org")));
+}
+
 static void test_a_star_lets_a_word_continue_on_its_side(void **state)
 {
     /* {"n": 94711, "to": "ada@example.org 12:30:05"} */
@@ -188,6 +196,7 @@ int main(void)
         cmocka_unit_test(test_random_searches_agree_with_strstr),
         cmocka_unit_test(test_a_field_is_matched_by_key_and_value),
         cmocka_unit_test(test_whole_words_are_not_found_inside_longer_ones),
+        cmocka_unit_test(test_an_address_is_not_found_inside_another),
         cmocka_unit_test(test_a_star_lets_a_word_continue_on_its_side),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
