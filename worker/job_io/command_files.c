@@ -10,7 +10,6 @@
 #include "worker/process/shell.h"
 
 #define ARG_VARIABLE "MUSTER_ARG"
-#define SHEBANG      "#!"
 #define HEAD_BYTES   256
 #define SCRIPT_BYTES (1u << 20) /* how much of a script is searched */
 

@@ -31,7 +31,10 @@ bool shell_has_operator(const char *command, const char *symbol)
 
 bool shell_needs_bash(const char *command)
 {
-    return shell_has_operator(command, "&>");
+    bool asks_for_bash = strncmp(command, SHEBANG, strlen(SHEBANG)) == 0 &&
+                         memmem(command, strcspn(command, "\n"), "bash", strlen("bash"));
+
+    return asks_for_bash || shell_has_operator(command, "&>");
 }
 
 bool shell_has_several_lines(const char *command)

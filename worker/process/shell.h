@@ -5,11 +5,13 @@
 #include <limits.h>
 #include <stdbool.h>
 
+#define SHEBANG "#!"
+
 /* Whether the command has this symbol outside quotes. In several lines, it counts anywhere, since a
  * comment or a here-document may have a lone apostrophe. */
 bool shell_has_operator(const char *command, const char *symbol);
-/* Whether the command has Bash's `&>`. A POSIX shell reads it as `&` and `>`, runs
- * the program in the background, and reports success. */
+/* Whether the command begins with a #! line for Bash, or has `&>`. A POSIX shell reads that as `&`
+ * and `>`, runs the program in the background, and reports success. */
 bool shell_needs_bash(const char *command);
 /* Whether the command has more than one line. A line that ends in a backslash continues. */
 bool shell_has_several_lines(const char *command);

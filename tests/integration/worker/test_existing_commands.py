@@ -119,9 +119,10 @@ class Shell(CommandCase):
             self.assertEqual((job["state"], job["error"]["code"]), ("parked", "exit_3"), command)
         self.assertIn("refused\n", (self.cluster.folder / "log").read_text())
 
-    def test_only_such_a_redirection_selects_bash(self):
+    def test_only_such_a_redirection_or_a_shebang_selects_bash(self):
         cases = {"echo $0": "sh", """: '&>' "\\"&>" \\&>/dev/null; echo $0""": "sh",
-                 ": &>/dev/null; echo $0": "bash"}
+                 ": &>/dev/null; echo $0": "bash", "#!/usr/bin/env bash\necho $0": "bash",
+                 "#!/bin/sh\necho $0 # not bash": "sh"}
         self.assertEqual(self.results(cases), cases)
 
     def test_a_worker_without_bash_refuses_such_a_command(self):
