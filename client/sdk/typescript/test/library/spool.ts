@@ -184,9 +184,13 @@ describe("the spool", () => {
   test("an outage ends when muster answers, even if a job is held", async (t) => {
     const { printed } = await run(
       t,
-      `await echo.submit(1, { queue: "full" });
+      // The outage may end before the submit returns, so the script listens first.
+      `const news = new Promise((resolve) => {
+        console.warn = (line) => line.includes("the spool at") && resolve(line);
+      });
+      await echo.submit(1, { queue: "full" });
       setInterval(() => {}, 1000);
-      print(await new Promise((resolve) => { console.warn = resolve; }));
+      print(await news);
       process.exit();`,
       { unanswered: 1 },
     );
