@@ -98,10 +98,11 @@ class Hide(WebCase):
                       {"celery": {**ids, "headers": {"parent_id": TASK_ID}}}):
             self.add(decoy)
         for job, (name, own) in zip((sidekiq, celery), ids.items()):
-            for text in own, f"{name}:{own}":
+            for text in own, f"{name}:{own}", f"*{own}*":
                 self.assertEqual(self.search(text), [job], text)
-            for text in (own[:-1], own[1:], f"{own}0", f"{own}*", f"{name}:{own[:8]}*", f"{name}:*",
-                         f"token:{own}", f"{own} sesame", f"{own} token:s*", f"{own} ada"):
+            for text in (own[:-1], own[1:], f"{own}0", f"{own[:-1]}*", f"*{own[1:]}",
+                         f"{name}:{own[:8]}*", f"{name}:*", f"token:{own}", f"{own} sesame",
+                         f"{own} token:s*", f"{own} ada"):
                 self.assertEqual(self.search(text), [], text)
         for keys, found in (("JID", [celery]), ("sidekiq", [celery]), ("id", [sidekiq]),
                             ("headers", [sidekiq]), ("celery,jid", [])):
