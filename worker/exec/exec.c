@@ -404,9 +404,6 @@ static void could_not_start(struct exec *x, int err, int system_error)
     }
 }
 
-#define KILLED_LEFTOVERS                                                                           \
-    "the command exited with status 0 but left processes running, which were killed"
-
 /* The worker's log names the kind instead of the command, which may contain a password. */
 static void log_killed_daemons(struct exec *x)
 {

@@ -47,7 +47,7 @@ static bool is_script(const char *path)
     ssize_t len = file_read_start(path, head, sizeof head);
 
     return len > 0 && strlen(head) == (size_t)len &&
-           (strncmp(head, SHEBANG, strlen(SHEBANG)) == 0 || shell_can_execute(path) ||
+           (shell_has_shebang(head) || shell_can_execute(path) ||
             (suffix && has_word(SCRIPT_SUFFIXES, suffix)));
 }
 
@@ -135,10 +135,9 @@ bool command_first_program_is_missing(const char *command, struct slice kind)
         return false; /* the other programs run all the same */
     if (first_program_is_missing(&w, path))
         return true;
-    if (file_read_start(path, head, sizeof head) < 0 ||
-        strncmp(head, SHEBANG, strlen(SHEBANG)) != 0)
+    if (file_read_start(path, head, sizeof head) < 0 || !shell_has_shebang(head))
         return false;
     head[strcspn(head, "\n")] = 0;
-    w.rest = head + strlen(SHEBANG);
+    w.rest = head + strlen("#!");
     return first_program_is_missing(&w, path);
 }

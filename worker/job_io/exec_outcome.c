@@ -45,8 +45,7 @@ static const struct ending failed = {.outcome = OUTCOME_FAILED};
 static const struct ending not_started = {.outcome = OUTCOME_FAILED, .code = "not_executable"};
 static const struct ending work_killed = {
     OUTCOME_PARKED, "background_killed",
-    "the command exited with status 0 but left processes running, which were killed; `wait` for "
-    "them before the command exits, or stop them"};
+    KILLED_LEFTOVERS "; `wait` for them before the command exits, or stop them"};
 
 bool exec_not_executable(int status)
 {

@@ -9,6 +9,9 @@
 #include "worker/job_io/exec_output.h"
 #include "worker/lib/handler/run.h"
 
+#define KILLED_LEFTOVERS                                                                           \
+    "the command exited with status 0 but left processes running, which were killed"
+
 /* Whether this is the wait status of a shell that could not execute a program. */
 bool exec_not_executable(int status);
 /* Whether this errno says that the machine has no process or descriptor left. */

@@ -7,6 +7,7 @@
 
 #include "proto/base/os/file.h"
 #include "proto/base/text/encoding_detect.h"
+#include "worker/process/shell.h"
 
 #define HEAD_BYTES 256
 #define PATH_BYTES 512
@@ -60,7 +61,7 @@ static bool read_shebang_and_encoding(struct script *s, const char *path)
 static void get_interpreter(const struct script *s, char out[HEAD_BYTES + 1])
 {
     snprintf(out, HEAD_BYTES + 1, "%.*s", SLICE_FMT(s->line));
-    if (strncmp(out, "#!", 2) == 0) {
+    if (shell_has_shebang(out)) {
         char *from = out + 2 + strspn(out + 2, " \t");
         from[strcspn(from, " \t")] = 0;
         memmove(out, from, strlen(from) + 1);
@@ -107,7 +108,7 @@ static bool is_non_shell_without_shebang(const struct script *s, const char *aft
 
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
         foreign = foreign || ends_with(s->path, ends[i]);
-    return foreign && strncmp((const char *)s->line.data, "#!", 2) != 0 &&
+    return foreign && !shell_has_shebang((const char *)s->line.data) &&
            starts_with_line_number(after_name) && is_not_understood(after_name);
 }
 

@@ -10,6 +10,11 @@
 #define SPACE        " \t\r\n"
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" /* as in sh */
 
+bool shell_has_shebang(const char *text)
+{
+    return strncmp(text, "#!", strlen("#!")) == 0;
+}
+
 bool shell_has_operator(const char *command, const char *symbol)
 {
     char open_quote = 0;
@@ -31,7 +36,7 @@ bool shell_has_operator(const char *command, const char *symbol)
 
 bool shell_needs_bash(const char *command)
 {
-    bool asks_for_bash = strncmp(command, SHEBANG, strlen(SHEBANG)) == 0 &&
+    bool asks_for_bash = shell_has_shebang(command) &&
                          memmem(command, strcspn(command, "\n"), "bash", strlen("bash"));
 
     return asks_for_bash || shell_has_operator(command, "&>");

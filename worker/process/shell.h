@@ -5,8 +5,8 @@
 #include <limits.h>
 #include <stdbool.h>
 
-#define SHEBANG "#!"
-
+/* Whether a script or a command begins with #!. */
+bool shell_has_shebang(const char *text);
 /* Whether the command has this symbol outside quotes. In several lines, it counts anywhere, since a
  * comment or a here-document may have a lone apostrophe. */
 bool shell_has_operator(const char *command, const char *symbol);
