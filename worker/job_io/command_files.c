@@ -14,7 +14,7 @@
 #define SCRIPT_BYTES (1u << 20) /* how much of a script is searched */
 
 #define SCRIPT_SUFFIXES ".sh .bash .py .rb .js .mjs .cjs .ts .pl .php"
-/* Characters that leave it to the shell which program a word means. */
+/* If a word has one of these characters, only the shell can tell which program it names. */
 #define UNRESOLVED "$`*?[{!~ "
 /* What sh and Bash carry out themselves. */
 #define BUILTINS                                                                                   \
@@ -94,7 +94,7 @@ bool command_script_mentions_arg(const char *command, struct slice kind)
 
 /* ---- the first program ---- */
 
-/* Whether it is certain from here on which program the shell runs first. */
+/* Whether the shell reads this word as we do, so that the search for the program can go on. */
 static bool is_predictable(const struct shell_words *w)
 {
     bool defines_function = w->rest[strspn(w->rest, " \t")] == '(';

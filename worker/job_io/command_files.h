@@ -12,8 +12,8 @@ bool command_text_mentions_arg(const char *text);
 /* Whether a script that the command names does. */
 bool command_script_mentions_arg(const char *command, struct slice kind);
 /* Whether the command's first program, or the interpreter in its #! line, is missing or not
- * executable, so that nothing has run. In doubt it is not, because the job would run again without
- * using an attempt. */
+ * executable, so that nothing has run. Returns false if that is uncertain, because true lets the
+ * job run again without using an attempt. */
 bool command_first_program_is_missing(const char *command, struct slice kind);
 
 #endif

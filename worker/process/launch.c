@@ -52,7 +52,7 @@ int launcher_init(struct launcher *l, const char *const *commands, size_t count)
 {
     for (int error = 0; error <= ELIBBAD; error++)
         error_texts[error] = strerror(error);
-    (void)shell_find_in_path("bash", l->bash); /* options.c has made sure of it, if it is needed */
+    (void)shell_find_in_path("bash", l->bash); /* check_shell() refuses a missing Bash */
     l->count = count;
     l->plans = calloc(count + 1, sizeof *l->plans);
     if (!l->plans)

@@ -28,7 +28,7 @@ struct reaper_answer {
     int32_t status; /* as from waitpid() */
     int32_t again;  /* it accepts another request (spawn_request.h) on this socket */
     int32_t killed_leftovers; /* it exited with 0, but not all of its processes ended in time */
-    int32_t killed_work;      /* some of those were no daemons */
+    int32_t killed_work;      /* at least one of those was not a daemon */
     int32_t got_sigterm;      /* the reaper itself got SIGTERM, so probably every process did */
 };
 

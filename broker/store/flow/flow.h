@@ -71,7 +71,8 @@ struct job_batch_outcome {
 /* Checks whether the job batches accept the submit, and changes nothing. The caller zeroes *ret. */
 int job_batches_check_submit(struct store *s, const struct op *op,
                              struct job_batch_outcome *ret) MUSTER_MUSTCHECK;
-/* Whether the batch in `spec` would miss the end or result of job `id`, which `spec` duplicates. */
+/* `spec` is a duplicate of job `id`. Sets *ret_missed if the batch in `spec` would complete without
+ * waiting for that job, or without its result. */
 int job_batch_check_duplicate(struct store *s, const struct job_spec *spec, uint64_t id,
                               bool *ret_missed) MUSTER_MUSTCHECK;
 /* Seals the job batches that the submitted jobs wait for. Call before the first new job passes the

@@ -88,7 +88,8 @@ int job_batch_check_duplicate(struct store *s, const struct job_spec *spec, uint
                   (spec->keep_result || ended.state != JOB_COMPLETED);
     if (error != MUSTER_ENOTFOUND)
         return error;
-    /* A job that is no longer retained counts as completed. No member is older than its batch. */
+    /* The job has left the history, so we assume that it completed. If it is older than the batch,
+     * it cannot have been a member. */
     error = find_batch_or_empty(s, spec->batch, &own);
     *ret_missed = spec->keep_result && (!own.number || id < own.number);
     return error;

@@ -95,6 +95,7 @@ void parked_report_batch(const struct cli *cli, const char *name, struct parked_
         more = !error && muster_reply_more(reply, &filter.after);
         muster_reply_destroy(&reply);
     }
-    if (count == wanted) /* Otherwise, the totals are out of date or the broker is away. */
+    /* Finding too few jobs means that the totals are out of date or the broker did not answer. */
+    if (count == wanted)
         parked_report_jobs(cli, ids, totals);
 }

@@ -87,7 +87,7 @@ int submit_await_then_job(const struct cli *cli, const struct submit_values *v, 
     (void)snprintf(key, sizeof key, SUBMIT_THEN_KEY, batch);
     int error = client_list(cli->client, &filter, &search, 0, bulk_timeout_ms(cli), &reply);
     int status = error ? cli_reply_error(cli, error, reply, "") : 0;
-    uint64_t id = field_job_id(field_first_entry(reply)); /* 0: it is no longer retained */
+    uint64_t id = field_job_id(field_first_entry(reply)); /* 0 if the job has left the history */
     muster_reply_destroy(&reply);
     return id ? await_job(cli, id) : status;
 }

@@ -452,9 +452,9 @@ static struct member_counts fetch_member_counts(const struct cli *cli, const cha
     return counts;
 }
 
-/* In a rerun, the later stages of the first run are already among the `earlier` members. They show
- * as incomplete members other than the file's parked jobs and the lost ones that it has replaced.
- */
+/* In a rerun, `earlier` already includes the later stages of the first run, so the batch does not
+ * grow. We then look for incomplete members that the file does not explain. The file explains its
+ * own parked jobs, and one lost member for each job that it had to submit again. */
 static bool has_gained_members(const struct bulk *b, const char *batch, uint64_t earlier)
 {
     struct member_counts now = fetch_member_counts(b->cli, batch);

@@ -15,8 +15,8 @@
 int file_read_all(int fd, struct buf *out) MUSTER_MUSTCHECK;
 /* The same for a whole file. */
 int file_read(const char *path, struct buf *out) MUSTER_MUSTCHECK;
-/* Reads as much of a regular file as fits before a NUL. Returns the length, or -1. Does not open a
- * pipe or a device, which could block or disturb its user. */
+/* Reads the start of a regular file into `ret`, and adds a NUL. Returns the length, or -1. It does
+ * not open a pipe or a device, since that could block, or disturb another program. */
 ssize_t file_read_start(const char *path, char *ret, size_t ret_size) MUSTER_MUSTCHECK;
 /* Writes PATH.new and renames it, so that readers see the old content or the new. `durable` syncs
  * the content, but not the rename. Returns false, with errno set, if it fails. */

@@ -83,8 +83,8 @@ static bool is_letter_or_digit(struct slice text, size_t at)
 
 /* Whether a word continues past a match. `edge` is the match's first or last byte, `next` is the
  * byte beside it, and `beyond` is the one after that. A dash, colon or dot joins two parts into one
- * word, as in a time or a UUID. So do _ and +, as in an email address, except beside a number,
- * which user_471 only labels. */
+ * word, as in a time or a UUID. So do _ and +, as in an email address, unless the edge is a digit:
+ * 471 should find user_471. */
 static bool continues_word(struct slice text, size_t edge, size_t next, size_t beyond)
 {
     bool is_digit = text.data[edge] >= '0' && text.data[edge] <= '9';

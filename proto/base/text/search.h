@@ -39,7 +39,8 @@ bool text_search_in_text(struct text_search *s, struct slice text);
  * compared as in JSON. A word NAME:VALUE also matches a key NAME, at any depth, that has this whole
  * value or an array with it. A * at the end of such a word matches any rest. */
 bool text_search_in_value(struct text_search *s, struct slice value);
-/* Marks the words as found that are the whole ID or NAME:ID, ignoring case. A * matches no rest. */
+/* Marks the words as found that are the whole ID or NAME:ID, ignoring case. A part of the ID never
+ * matches, even with a *. */
 void text_search_in_id(struct text_search *s, struct slice name, struct slice id);
 /* Like text_search_in_value(), for all parts of a job. */
 bool text_search_in_job(struct text_search *s, const struct text_search_job *job);
