@@ -7,7 +7,7 @@ from lib.cluster import ANYWHERE
 from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import bin_folder, let_time_pass, wait_for
-from lib.relay import shut_down, start_thread
+from lib.relay import Link, shut_down, start_thread
 from lib.web import READY, Answer, Connection
 
 ADVICE = "restart muster web"
@@ -16,17 +16,20 @@ ADVICE = "restart muster web"
 class Web(KeyCase):
     people = {"ann": "admin", "shop": ("client", "shop.*")}
 
-    def start_web(self, key, *more_brokers):
-        brokers = [f"--broker={at}" for at in (self.cluster.endpoints["frontend"], *more_brokers)]
+    def start_web(self, key, *frontends):
+        brokers = [f"--broker={at}" for at in frontends or [self.cluster.endpoints["frontend"]]]
         self.web = self.cluster.start(
             "web", [bin_folder() / "muster-web", "--listen=127.0.0.1:*", *brokers],
             key.environment())
         self.connection = Connection(*self.web.wait_ready(READY).groups()[1:], timeout=30)
         self.addCleanup(self.connection.close)
 
-    def status(self, path="/readyz"):
+    def get(self, path):
         self.connection.request("GET", path)
-        return Answer(self.connection.getresponse()).status
+        return Answer(self.connection.getresponse())
+
+    def status(self, path="/readyz"):
+        return self.get(path).status
 
     def await_rejection(self, count=1):
         wait_for(lambda: self.web.log().count(ADVICE) == count, self.web.log)
@@ -51,17 +54,41 @@ class Web(KeyCase):
         self.assertEqual((self.status("/v1/queues"), self.status()), (200, 200))
         self.assertNotIn(ADVICE, self.web.log())
 
-    def test_one_broker_that_accepts_the_key_is_enough(self):
+    def start_web_with_two_brokers(self):
+        """Returns the first broker, once it serves, and a stalled link to the second. From now on,
+        only the second broker reloads the keys file."""
         first, first_frontend = self.cluster.broker, self.cluster.endpoints["frontend"]
         self.cluster.endpoints = dict(ANYWHERE)
         self.cluster.start_broker(name="second", data=self.cluster.folder / "second", shard=1)
-        self.start_web(self.ann, first_frontend)
-        self.keys.change(self.ann)  # Only the second broker reloads.
-        wait_for(lambda: "refused ann frontend denied" in self.keys.audit(), "a denial")
+        link = Link()
+        self.addCleanup(link.close)
+        link.stall()
+        self.start_web(self.ann, first_frontend, link.to(self.cluster.endpoints["frontend"]))
         wait_for(lambda: self.status() == 200, "the first broker has answered")
+        return first, link
+
+    def check_that_one_broker_is_enough(self, first):
+        self.assertEqual(self.status(), 200)
         self.assertNotIn(ADVICE, self.web.log())
         first.kill()
         self.await_rejection()
+
+    def test_one_of_two_brokers_revokes_the_key(self):
+        first, link = self.start_web_with_two_brokers()
+        link.resume()
+        wait_for(lambda: len(self.get("/v1/stats?all=true").json()) == 2, "both brokers serve")
+        self.keys.change(self.ann)
+        wait_for(lambda: len(self.keys.said("refused")) >= 2,
+                 "another attempt has followed the denial")
+        self.check_that_one_broker_is_enough(first)
+
+    def test_one_of_two_brokers_refuses_the_connection(self):
+        first, link = self.start_web_with_two_brokers()
+        self.keys.change(self.ann)
+        link.resume()
+        wait_for(lambda: self.keys.said("connection refused"), "a refusal")
+        wait_for(lambda: link.connections >= 2, "another attempt has followed the refusal")
+        self.check_that_one_broker_is_enough(first)
 
 
 class Wait(KeyCase):
