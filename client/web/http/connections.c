@@ -25,6 +25,17 @@ void connection_hang_up(const struct connection *p)
     (void)shutdown(p->fd, SHUT_RDWR);
 }
 
+static ssize_t peek_byte(const struct connection *p)
+{
+    char byte;
+    return recv(p->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+}
+
+bool connection_has_body_to_read(const struct connection *p)
+{
+    return p->phase == CONNECTION_SENDS && peek_byte(p) > 0;
+}
+
 bool connection_is_abandoned(const struct connection *p, uint64_t grace_ms)
 {
     struct tcp_info info;
@@ -64,9 +75,7 @@ static bool is_too_slow(const struct connection *p, uint64_t idle_ms, uint64_t n
 /* The library may not notice that a client disconnects right after sending data. */
 static bool has_client_closed(const struct connection *p)
 {
-    char byte;
-    return (p->phase == CONNECTION_WAITS || p->phase == CONNECTION_SENDS) &&
-           recv(p->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
+    return (p->phase == CONNECTION_WAITS || p->phase == CONNECTION_SENDS) && peek_byte(p) == 0;
 }
 
 void connections_close_stalled(struct list *peers, uint64_t idle_ms, uint64_t now_ms)

@@ -5,6 +5,7 @@
  * It is still served, but no longer holds up others. */
 #include "client/web/http/large_bodies.h"
 
+#include "client/web/http/connections.h"
 #include "proto/base/os/clock.h"
 
 #define SMALL_BYTES 65536      /* bodies up to this size never wait */
@@ -82,11 +83,17 @@ void large_bodies_end_turn(struct large_bodies *l, struct body_turn *t)
     resume_front_of_line(l);
 }
 
+/* If the server itself is behind, ending turns would let a whole burst into memory at once. */
+static bool is_time_up(const struct body_turn *t, uint64_t now_ms)
+{
+    return now_ms >= t->until_ms && !connection_has_body_to_read(t->request->peer);
+}
+
 void large_bodies_tick(struct large_bodies *l, uint64_t now_ms, void (*refuse)(struct request *r))
 {
     LIST_FOREACH_SAFE (it, &l->line) {
         struct body_turn *t = CONTAINER_OF(it, struct body_turn, link);
-        if (t->state == TURN_RUNS && now_ms >= t->until_ms) {
+        if (t->state == TURN_RUNS && is_time_up(t, now_ms)) {
             leave_line(t);
         } else if (t->state == TURN_WAITS &&
                    now_ms + t->waited_ms >= t->paused_ms + l->wait_max_ms) {
