@@ -118,9 +118,9 @@ static void check_shell(const char *name, const char *command)
     if (!shell_needs_bash(command) || shell_find_in_path("bash", path))
         return;
     (void)snprintf(why, sizeof why,
-                   "the command for %s uses &> or starts with #!/bin/bash, so it needs Bash, but "
-                   "there is no bash in PATH; install Bash, or rewrite the command for sh, where "
-                   "`&> FILE` becomes `> FILE 2>&1`",
+                   "the command for %s uses &> or starts with #!/bin/bash, so it needs Bash. "
+                   "There is no bash in PATH. Install Bash, or rewrite the command for sh "
+                   "(replace `&> FILE` with `> FILE 2>&1`)",
                    name);
     program_exit_usage_error(&program, why);
 }

@@ -16,7 +16,7 @@ struct body_turn {
     enum { TURN_NOT_NEEDED, TURN_RUNS, TURN_WAITS, TURN_OVER } state;
     struct list link;   /* in the line, while the turn runs or waits */
     size_t bytes;       /* of the body that are in memory */
-    uint64_t until_ms;  /* when a running turn ends */
+    uint64_t until_ms;  /* when a running turn ends, unless the server is behind */
     uint64_t paused_ms; /* when the current wait began */
     uint64_t waited_ms; /* the sum of the earlier waits */
 };
