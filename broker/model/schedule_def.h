@@ -16,6 +16,7 @@ struct schedule_def {
     uint64_t every_s, offset_s, start_ms, end_ms;
     /* which job */
     struct slice queue, kind, args;
+    struct slice group; /* empty: none */
     struct job_request asked;
     /* what happens to a nominal time */
     uint8_t overlap;  /* enum overlap */

@@ -69,7 +69,7 @@ static int take_def(struct core *core, struct schedule *s, const struct schedule
     s->blob = blob;
     s->def = *def;
     struct slice *slices[] = {&s->def.name,  &s->def.bytes, &s->def.cron, &s->def.timezone,
-                              &s->def.queue, &s->def.kind,  &s->def.args};
+                              &s->def.queue, &s->def.kind,  &s->def.args, &s->def.group};
     struct slice *of_spec[JOB_SPEC_SLICES];
     for (size_t i = 0; i < sizeof slices / sizeof slices[0]; i++)
         rebase(slices[i], def->bytes, blob->bytes);

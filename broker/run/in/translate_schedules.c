@@ -72,6 +72,7 @@ static int take_job(struct translation *r, const struct msg_schedule *m, uint32_
     bool args = m->has & MSG_BIT(schedule, args);
     def->queue = m->queue;
     def->kind = m->kind;
+    def->group = m->group_key;
     def->args = args ? m->args : slice_str("\xC0"); /* nil */
     int error = check_name(r, "queue", m->queue);
     if (!error)
