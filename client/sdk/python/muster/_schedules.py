@@ -12,7 +12,7 @@ from ._job import Job
 from ._options import LOCAL_OPTIONS, Duration, JobOptions, check_name, normalize_options
 from ._transport.threads import make_async_twin
 
-_FORBIDDEN_OPTIONS = "group_key", "unique_key", "idempotency_key", "batch", "after"
+_FORBIDDEN_OPTIONS = "unique_key", "idempotency_key", "batch", "after"
 _DEPENDENT_OPTIONS = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max",
                       "keep_result", "run_if", "expect", "idempotency_until"}
 
@@ -77,6 +77,8 @@ def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
     entry = {key: value for key, value in entry.items() if key not in LOCAL_OPTIONS}
     if key := next((key for key in _FORBIDDEN_OPTIONS if key in entry), None):
         raise InvalidError(f"{what} cannot use the {key} option; set it to None in the schedule")
+    if callable(entry.get("group_key")):
+        raise InvalidError(f"{what}: group_key must be a value here; put a function in the job")
     if ("cron" in entry) == ("every" in entry):
         raise InvalidError(f"{what} must specify exactly one of 'cron' or 'every'")
     return {**entry, "kind": job.kind, "args": job.args}

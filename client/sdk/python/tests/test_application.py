@@ -137,6 +137,7 @@ def test_a_schedule_has_the_arguments_of_a_submit(fake):
     ({"job": "double"}, "'job' must be"), ({"crontab": "*"}, "crontab"),
     ({"job": double.using(batch="b")}, "batch"), ({"every": None}, "exactly one of 'cron' "
                                                   "or 'every'"),
+    ({"group_key": lambda args: "g"}, "group_key must be a value"),
     ({"cron": "@daily"}, "exactly one of 'cron' or 'every'")])
 def test_a_wrong_schedule_is_named_and_changes_nothing(fake, fields, why):
     good = {"job": double, "args": [1], "every": "1h"}

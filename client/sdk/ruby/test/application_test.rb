@@ -75,12 +75,12 @@ class ApplicationTest < Minitest::Test
   def test_a_schedule_takes_the_options_of_the_brokers_table
     table = File.read(File.expand_path("../../../../proto/model/job_options.def", __dir__))
     names = table.scan(/^JOB_OPTION\((\w+), .*, (?:BOTH|KEPT), /).flatten.map(&:to_sym)
-    assert_equal names.sort, Muster::ScheduleEntry::JOB_OPTIONS.sort
+    assert_equal [*names, :group_key].sort, Muster::ScheduleEntry::JOB_OPTIONS.sort
   end
 
   def test_a_wrong_schedule_is_named_and_nothing_changes
     { { job: Base, corn: "@daily" } => "unsupported keys: corn",
-      { job: Without } => "unsupported keys: group_key",
+      { job: Base, unique_key: "u" } => "unsupported keys: unique_key",
       { job: "Base" } => "a job class", {} => "either :job", nil => "a hash",
       { job: Base, args: [{ days: 1 }] } => "key :days", { job: Base, every: "daily" } => "1h30m" }
       .each do |wrong, hint|

@@ -8,8 +8,9 @@ import { decode, encode, isPlainObject } from "./json.js";
 import {
   checkName,
   checkOptions,
+  computeKeyOptions,
   type JobOptions,
-  KEYS,
+  type KEYS,
   OPTIONS,
   snakeCaseKeys,
 } from "./options.js";
@@ -17,7 +18,7 @@ import { encodeWithSchema } from "./schema.js";
 import { state } from "./state.js";
 import { request } from "./transport/backend.js";
 
-/** These options only say how `groupKey` and `uniqueKey` work, which a schedule cannot have. */
+/** A schedule ignores these options, since its runs are neither ordered nor merged. */
 const DEPENDENT_OPTIONS = [
   "ordered",
   "skipParked",
@@ -43,8 +44,9 @@ interface Fields extends Omit<JobOptions, (typeof KEYS | typeof DEPENDENT_OPTION
   end?: Date | string | undefined;
   paused?: boolean | undefined;
   description?: string | undefined;
+  /** The group of each run. Default: the definition's, for these args. `null` leaves it out. */
+  groupKey?: string | number | null | undefined;
   /** `null` leaves out the key of the definition. */
-  groupKey?: null;
   uniqueKey?: null;
 }
 
@@ -68,20 +70,27 @@ async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEnt
     const time = value instanceof Date && value.toJSON()?.replace(/\.\d+/, ""); // whole seconds
     if (value !== undefined) entry[key] = time || (value ?? undefined);
   }
-  for (const key of KEYS)
-    if (entry[key] != null)
-      throw invalidError(
-        `${what} cannot use the ${key} option; set \`${key}: null\` in the schedule`,
-      );
+  if (entry.uniqueKey != null)
+    throw invalidError(
+      `${what} cannot use the uniqueKey option; set \`uniqueKey: null\` in the schedule`,
+    );
   if (!entry.cron === !entry.every)
     throw invalidError(`${what} must specify exactly one of 'cron' or 'every'`);
   const given = Object.entries(entry).filter(([key, value]) => value != null && key !== "spool");
-  checkOptions(what, Object.fromEntries(given.filter(([key]) => key in OPTIONS)));
+  const options = Object.fromEntries(given.filter(([key]) => key in OPTIONS));
+  const checked = checkOptions(what, options);
   const root = `${what}: args`;
   const json = job.schema
     ? await encodeWithSchema(job.schema, args, root, false)
     : encode(args, root);
-  return { ...Object.fromEntries(given), kind: job.kind, args: decode(json) };
+  const [computed] = computeKeyOptions(what, options, [args]) ?? [];
+  return {
+    ...Object.fromEntries(given),
+    ...checked,
+    ...computed,
+    kind: job.kind,
+    args: decode(json),
+  };
 }
 
 const schedulePath = (name: string) => `/v1/schedules/${encodeURIComponent(name)}`;

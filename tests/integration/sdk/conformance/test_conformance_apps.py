@@ -46,6 +46,16 @@ class AppChecks(Checks):
         for existed in True, False:
             self.assertIs(client.ask("delete_schedule", name="digest/acme"), existed)
         self.assertEqual(stored(), {})
+        self.check_groups_of_schedules(sync, stored)
+
+    def check_groups_of_schedules(self, sync, stored):
+        entry = {"job": "invoice", "every": "1000h", "args": {"tenant": "acme"}}
+        sync({"inherited": entry, "number": {**entry, "args": {"tenant": 7}},
+              "own": {**entry, "group_key": 8}, "without": {**entry, "group_key": None}})
+        self.assertEqual({name: one.get("group_key") for name, one in stored().items()},
+                         {"inherited": "acme", "number": "7", "own": "8", "without": None})
+        self.assertFalse({"ordered", "skip_parked"} & stored()["inherited"].keys())
+        sync({}, allow_empty=True)
 
     def check_failure_handlers(self, client, table):
         """Checks that a failure handler's job exists as soon as the failure does."""

@@ -22,8 +22,8 @@ module Muster
     CONVERTERS = TYPES.transform_values { :"to_#{_1}" }.freeze
     GROUPING = %i[group_key unique_key batch after].freeze
     # A schedule cannot have these options. It accepts all the others.
-    SUBMIT_ONLY = %i[at idempotency_key idempotency_until traceparent group_key ordered skip_parked
-                     unique_key unique_until debounce debounce_max batch after run_if expect
+    SUBMIT_ONLY = %i[at idempotency_key idempotency_until traceparent ordered skip_parked unique_key
+                     unique_until debounce debounce_max batch after run_if expect
                      keep_result].freeze
     NAME = %r{\A[A-Za-z0-9][\w.:/-]{0,127}\z}
     DURATION = /\A(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?\z/

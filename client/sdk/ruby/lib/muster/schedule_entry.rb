@@ -36,8 +36,8 @@ module Muster
         job.muster_submission(args.nil? ? [] : args, **options)
       end
 
-      # Refuses options that a schedule cannot have. It ignores those such as `ordered`, which only
-      # modify a refused one.
+      # Refuses options that a schedule cannot have. It ignores those that only modify another
+      # option, such as `ordered`.
       def check_options(options)
         wrong = options.compact.keys - JOB_OPTIONS - OptionRules::NEEDS.keys - LIBRARY_OPTIONS
         return if wrong.empty?

@@ -105,7 +105,8 @@ test("a schedule is sent with its definition's options, or not at all", async (t
   const sync = job("sync", { args, groupKey: "g", ordered: true, priority: 1, onFailure() {} });
   const entry = { job: sync, every: "1h", groupKey: null, args: { n: 2n ** 60n } };
   const wrong: [object, RegExp][] = [
-    [{ groupKey: undefined }, /schedule b cannot use the groupKey option; set `groupKey: null`/],
+    [{ uniqueKey: "u" }, /schedule b cannot use the uniqueKey option; set `uniqueKey: null`/],
+    [{ groupKey: "" }, /schedule b: the groupKey option must not be empty/],
     [{ args: {} }, /schedule b: args.n/],
     [{ job: "sync" }, /schedule b: the job property must be/],
     [{ every: undefined }, /schedule b must specify exactly one of 'cron' or 'every'/],

@@ -173,6 +173,12 @@ def noop_with_unique_key(args, /):
     pass
 
 
+@muster.job("invoice", queue="reports", group_key=lambda args: args["args"]["tenant"],
+            ordered=True, skip_parked=True)
+def noop_with_group(args, /):
+    pass
+
+
 def step_error_as_value(value):
     if not isinstance(value, muster.StepError):
         return value

@@ -128,6 +128,15 @@ class Remind
   def perform(_args) = nil
 end
 
+# A job whose schedules take their group from their args.
+class Invoice
+  include Muster::Job
+  muster_options kind: "invoice", queue: "reports", group_key: -> { _1["tenant"] },
+                 ordered: true, skip_parked: true
+
+  def perform(_args) = nil
+end
+
 Hook = Struct.new(:number, :plan, :file) do
   %w[start stop].each do |event|
     define_method(event) do
@@ -140,7 +149,7 @@ Hook = Struct.new(:number, :plan, :file) do
 end
 
 def with_job_class(hash)
-  job = [Guarded, Report, Remind].find { _1.muster_kind == hash["job"] }
+  job = [Guarded, Report, Remind, Invoice].find { _1.muster_kind == hash["job"] }
   hash.transform_keys(&:to_sym).merge({ job: }.compact)
 end
 

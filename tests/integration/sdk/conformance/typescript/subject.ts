@@ -190,6 +190,13 @@ jobs.push(
     uniqueUntil: "ended",
     run() {},
   }),
+  job("invoice", {
+    queue: "reports",
+    groupKey: ({ tenant }) => tenant,
+    ordered: true,
+    skipParked: true,
+    run() {},
+  }),
 );
 const fake = role === "fake" ? fakeJobs(jobs) : undefined;
 
