@@ -178,6 +178,45 @@ static void take_field(struct reader *r, struct entry *e, const struct yaml_pair
     }
 }
 
+/* Returns NULL unless `map` is a map with this key. */
+static const struct yaml_node *value_of(const struct reader *r, const struct yaml_node *map,
+                                        struct slice key)
+{
+    struct yaml_pair pair = {0};
+    while (map && map->kind == YAML_MAP && yaml_next_pair(r->tree, map, &pair))
+        if (slice_eq(yaml_text(r->tree, pair.key), key))
+            return pair.value;
+    return NULL;
+}
+
+/* Adds the file's defaults of one kind or queue to the fields that the entry lacks. Their errors
+ * are left to the reader of that section. */
+static void add_defaults(const struct reader *r, struct entry *e, const char *scopes,
+                         struct slice name)
+{
+    const struct yaml_node *section = section_find(r->tree, SECTION_DEFAULTS);
+    const struct yaml_node *map = value_of(r, value_of(r, section, slice_str(scopes)), name);
+    struct yaml_pair pair = {0};
+    struct entry_fault ignored;
+    while (map && map->kind == YAML_MAP && yaml_next_pair(r->tree, map, &pair)) {
+        enum entry_field field = entry_field_of(yaml_text(r->tree, pair.key));
+        if (field != ENTRY_FIELDS && !(e->given >> field & 1) && pair.value->kind == YAML_TEXT)
+            (void)!entry_set(e, field, yaml_text(r->tree, pair.value), &ignored);
+    }
+}
+
+/* Refuses what the broker would refuse once it has the defaults of the same muster.yaml. */
+static void check_with_defaults(struct reader *r, struct entry copy)
+{
+    char why[EXPIRY_WHY_SIZE], text[ENTRY_WHY_SIZE];
+    add_defaults(r, &copy, "kinds", copy.schedule.kind);
+    add_defaults(r, &copy, "queues", copy.schedule.queue);
+    if (!entry_check_expiry(&copy, why))
+        return;
+    (void)snprintf(text, sizeof text, SCHEDULE_WITH_DEFAULTS "%s", why);
+    fault(r, r->key, 0, text);
+}
+
 int entries_add(struct entries *to, const struct entry *e)
 {
     if (to->count == to->cap) {
@@ -215,6 +254,7 @@ static int take_entry(struct reader *r, const struct yaml_pair *pair)
         return MUSTER_ENOMEM;
     if (entry_check(&e, r->zones, r->now, fault_of_field, r))
         return 0;
+    check_with_defaults(r, e);
     r->doubting = true;
     entry_doubts(&e, r->zones, r->now, fault_of_field, r);
     r->doubting = false;

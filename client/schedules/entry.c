@@ -477,6 +477,12 @@ static const char *name(const struct checking *c, enum entry_field field)
     return entry_field_name(c->entry, field);
 }
 
+int entry_check_expiry(const struct entry *e, char why[EXPIRY_WHY_SIZE])
+{
+    const struct msg_schedule *s = &e->schedule;
+    return schedule_check_expiry(s->expires_in_ms, s->delay_ms, s->jitter_ms, why);
+}
+
 static void check_fields(struct checking *c)
 {
     const struct entry *e = c->entry;
@@ -505,6 +511,9 @@ static void check_fields(struct checking *c)
     if (e->schedule.ignore_started && e->schedule.overlap != OVERLAP_SKIP)
         tell(c, ENTRY_ignore_started, "`%s` works only if `%s` is set to skip",
              name(c, ENTRY_ignore_started), name(c, ENTRY_overlap));
+    char why[EXPIRY_WHY_SIZE];
+    if (entry_check_expiry(e, why))
+        tell(c, ENTRY_expires_in, "%s", why);
 }
 
 /* UTC needs no field. */

@@ -6,6 +6,7 @@
 #include "client/cron/cron.h"
 #include "client/cron/zone/zones.h"
 #include "proto/base/buf.h"
+#include "proto/model/expiry.h"
 #include "proto/wire/msg.h"
 
 #define ENTRY_WHY_SIZE 640
@@ -86,6 +87,8 @@ void entry_set_wrong(struct entry *e, enum entry_field field);
 typedef void entry_tell_fn(void *user, const struct entry_fault *fault);
 int entry_check(const struct entry *e, struct zones *zones, int64_t now, entry_tell_fn *tell,
                 void *user) MUSTER_MUSTCHECK;
+/* The part of entry_check() that refuses runs that would expire before they are due. */
+int entry_check_expiry(const struct entry *e, char why[EXPIRY_WHY_SIZE]) MUSTER_MUSTCHECK;
 
 /* Warns about what is valid, but may not be meant: numbers for weekdays in an expression from
  * Quartz, or a time zone without daylight saving time. Only for a schedule that entry_check() has

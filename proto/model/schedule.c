@@ -1,4 +1,4 @@
-/* schedule.c: names of the numbers. */
+/* schedule.c: names of the numbers, and the rule for expiry. */
 #include "proto/model/schedule.h"
 
 #include "proto/base/err.h"
@@ -78,4 +78,12 @@ int catch_up_parse(struct slice name, enum catch_up *ret)
     int error = find(catch_ups, CATCH_UP_COUNT, name, &found);
     *ret = (enum catch_up)found;
     return error;
+}
+
+int schedule_check_expiry(uint64_t expires_in_ms, uint64_t delay_ms, uint64_t jitter_ms,
+                          char why[EXPIRY_WHY_SIZE])
+{
+    const char *with_jitter = delay_ms ? "delay plus jitter" : "jitter";
+    return expiry_check(expires_in_ms, delay_ms + jitter_ms, jitter_ms ? with_jitter : "delay",
+                        why);
 }

@@ -4,6 +4,7 @@
 #define PROTO_MODEL_SCHEDULE_H
 
 #include "proto/base/slice.h"
+#include "proto/model/expiry.h"
 
 /* What happens to a run if an earlier one has not ended. */
 enum overlap {
@@ -84,5 +85,11 @@ const char *fire_reason_name(enum fire_reason reason);
 /* Returns MUSTER_EINVAL if there is no such policy. */
 int overlap_parse(struct slice name, enum overlap *ret);
 int catch_up_parse(struct slice name, enum catch_up *ret);
+
+/* Applies expiry_check() to a run with the longest jitter. */
+int schedule_check_expiry(uint64_t expires_in_ms, uint64_t delay_ms, uint64_t jitter_ms,
+                          char why[EXPIRY_WHY_SIZE]) MUSTER_MUSTCHECK;
+/* Comes before that sentence if a time may be a default. */
+#define SCHEDULE_WITH_DEFAULTS "with the defaults for its kind and queue, "
 
 #endif

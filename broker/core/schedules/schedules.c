@@ -1,9 +1,12 @@
 /* schedules.c: the schedules: put, pause, resume, delete, and loading at the start. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/core/schedules/inner.h"
 
 #define DELETED_KEPT 10000 /* deleted schedules that are still reported */
+#define REFUSAL_BYTES                                                                              \
+    (sizeof "schedule : " SCHEDULE_WITH_DEFAULTS + NAME_MAX_BYTES + EXPIRY_WHY_SIZE)
 
 void schedules_init(struct core *core)
 {
@@ -234,10 +237,43 @@ static int put_refusal(struct core *core, const struct event *e, const struct sc
     return store_refusal(core);
 }
 
+/* A definition that is already stored passes, or a default that was set since would keep its
+ * scheduler from starting. */
+static int check_expiry(const struct core *core, const struct schedule_def *def,
+                        char why[EXPIRY_WHY_SIZE])
+{
+    const struct schedule *s = strmap_get(&core->schedules.by_name, def->name);
+    if (s && slice_eq(s->def.bytes, def->bytes))
+        return 0;
+    struct job_request asked = def->asked;
+    defaults_apply_to_request(core, def->queue, def->kind, PURPOSE_WORK, &asked);
+    return schedule_check_expiry(asked.expires_in_ms, asked.delay_ms, def->jitter_ms, why);
+}
+
+/* Returns true after refusing a put with a schedule whose runs would expire before they are due. */
+static bool refuse_early_expiry(struct core *core, const struct event *e)
+{
+    char why[EXPIRY_WHY_SIZE];
+    const struct schedule_def *def = e->schedule_put.defs, *end = def + e->schedule_put.count;
+    while (def < end && !check_expiry(core, def, why))
+        def++;
+    if (def == end)
+        return false;
+    char *text = core_memory(core, 0, REFUSAL_BYTES);
+    if (!text)
+        return true;
+    snprintf(text, REFUSAL_BYTES, "schedule %.*s: " SCHEDULE_WITH_DEFAULTS "%s",
+             SLICE_FMT(def->name), why);
+    struct action *a = core_emit(core, ACT_REPLY_CODE, e->route, e->request);
+    a->reply.error = MUSTER_EINVAL;
+    a->reply.text = text;
+    return true;
+}
+
 void core_on_schedule_put(struct core *core, const struct event *e)
 {
     const struct schedule *owned;
-    if (!request_require_session(core, e))
+    if (!request_require_session(core, e) || refuse_early_expiry(core, e))
         return;
     int error = put_refusal(core, e, &owned);
     uint32_t changed = 0;

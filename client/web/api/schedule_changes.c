@@ -2,7 +2,8 @@
  *
  * All three calls take the same steps: check the entries, read what the broker has, put the
  * entries, and delete the others. So a refusal changes nothing, even if the set needs several
- * messages, and a call that is cut short can be repeated. */
+ * messages, and a call that is cut short can be repeated. The exception is a conflict with the
+ * broker's defaults, which only the broker finds, message by message. */
 #include <stdio.h>
 #include <stdlib.h>
 
