@@ -1,4 +1,4 @@
-"""Runs the bulk calls that the guides in docs/moving show, and counts the broker's syncs."""
+"""Runs examples from the guides in docs/moving. For bulk calls, it counts the broker's syncs."""
 import contextlib
 from collections.abc import Iterator
 
@@ -79,6 +79,15 @@ class Ruby(SyncCase, SidekiqCase):
         setup = 'require "./config/environment"; class WelcomeJob < ActiveJob::Base; end'
         self.check_example(setup, "solid-queue", "perform_all_later")
         self.check_example(setup, "solid-queue", "Muster.bulk")
+
+    def test_recurring_task_keeps_the_time_zone_of_rails(self) -> None:
+        self.use_sidekiq("railties", "activejob", "activerecord", "actionmailer", "sqlite3")
+        rails.copy_application(self.folder)
+        setup = ('require "./config/environment"; class DigestJob < ActiveJob::Base; end; '
+                 'Time.zone = "Central Time (US & Canada)"')
+        self.run_to_end("ruby", "-rlogger", "-e", setup,
+                        "-e", find_example("solid-queue", "sync_schedules"))
+        self.assertRegex(self.get("/v1/schedules/digest")["next"][0]["local"], "T06:00:00-0[56]:00")
 
 
 if __name__ == "__main__":
