@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/cron/crontab_detect.h"
+#include "client/schedules/entry_zone.h"
 #include "proto/base/map.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/base/text/nearest.h"
@@ -20,7 +21,10 @@
 #define FIRST_COUNT 64
 #define FORM        TOP_KEY ": {NAME: {cron: \"0 9 * * *\", kind: ...}}"
 
+enum read_mode { READ_PLAIN, READ_OPTIONAL, READ_STRICT };
+
 struct reader {
+    enum read_mode mode;
     const struct yaml_tree *tree;
     struct yaml_faults *faults, *warnings;
     bool doubting; /* messages are warnings */
@@ -239,6 +243,7 @@ static int take_entry(struct reader *r, const struct yaml_pair *pair)
 {
     struct yaml_pair field = {0};
     struct entry e;
+    struct entry_fault ignored_zone;
     r->key = pair->key;
     r->name = yaml_text(r->tree, pair->key);
     memset(r->values, 0, sizeof r->values);
@@ -255,6 +260,9 @@ static int take_entry(struct reader *r, const struct yaml_pair *pair)
     if (entry_check(&e, r->zones, r->now, fault_of_field, r))
         return 0;
     check_with_defaults(r, e);
+    r->doubting = r->mode != READ_STRICT;
+    if (entry_zone_is_ignored(&e, r->zones, &ignored_zone))
+        fault_of_field(r, &ignored_zone);
     r->doubting = true;
     entry_doubts(&e, r->zones, r->now, fault_of_field, r);
     r->doubting = false;
@@ -354,11 +362,13 @@ static int read_tree(struct yaml_tree *ret, const char *path, struct yaml_faults
     return error;
 }
 
-static int read_entries(struct entries *ret, const char *path, bool optional, struct zones *zones,
-                        int64_t now, struct yaml_faults *faults, struct yaml_faults *warnings)
+static int read_entries(struct entries *ret, const char *path, enum read_mode mode,
+                        struct zones *zones, int64_t now, struct yaml_faults *faults,
+                        struct yaml_faults *warnings)
 {
     struct yaml_tree tree = {0};
-    struct reader r = {.tree = &tree,
+    struct reader r = {.mode = mode,
+                       .tree = &tree,
                        .faults = faults,
                        .warnings = warnings,
                        .entries = ret,
@@ -367,6 +377,7 @@ static int read_entries(struct entries *ret, const char *path, bool optional, st
     *ret = (struct entries){0};
     buf_init(&ret->bytes, SCHEDULES_BYTES_MAX);
     buf_init(&r.args, ARGS_MAX);
+    bool optional = mode == READ_OPTIONAL;
     bool absent = optional && access(path, F_OK) && errno == ENOENT;
     int error = absent ? 0 : read_tree(&tree, path, faults);
     if (!error && !absent)
@@ -388,13 +399,19 @@ static int read_entries(struct entries *ret, const char *path, bool optional, st
 int entries_read(struct entries *ret, const char *path, struct zones *zones, int64_t now,
                  struct yaml_faults *faults, struct yaml_faults *warnings)
 {
-    return read_entries(ret, path, false, zones, now, faults, warnings);
+    return read_entries(ret, path, READ_PLAIN, zones, now, faults, warnings);
 }
 
 int entries_read_optional(struct entries *ret, const char *path, struct zones *zones, int64_t now,
                           struct yaml_faults *faults, struct yaml_faults *warnings)
 {
-    return read_entries(ret, path, true, zones, now, faults, warnings);
+    return read_entries(ret, path, READ_OPTIONAL, zones, now, faults, warnings);
+}
+
+int entries_read_strict(struct entries *ret, const char *path, struct zones *zones, int64_t now,
+                        struct yaml_faults *faults, struct yaml_faults *warnings)
+{
+    return read_entries(ret, path, READ_STRICT, zones, now, faults, warnings);
 }
 
 struct slice entries_at(const struct entries *e, uint32_t index)

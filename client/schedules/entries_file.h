@@ -29,6 +29,9 @@ int entries_read(struct entries *ret, const char *path, struct zones *zones, int
 int entries_read_optional(struct entries *ret, const char *path, struct zones *zones, int64_t now,
                           struct yaml_faults *faults,
                           struct yaml_faults *warnings) MUSTER_MUSTCHECK;
+/* Like entries_read(), but a time zone that has no effect is an error instead of a warning. */
+int entries_read_strict(struct entries *ret, const char *path, struct zones *zones, int64_t now,
+                        struct yaml_faults *faults, struct yaml_faults *warnings) MUSTER_MUSTCHECK;
 /* Returns one of them: a SCHEDULE map, for wire_decode_schedule(). */
 struct slice entries_at(const struct entries *e, uint32_t index);
 /* The same, decoded. */

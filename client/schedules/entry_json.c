@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "client/lib/reply_fields.h"
+#include "client/schedules/entry_zone.h"
 #include "proto/json/json.h"
 #include "proto/wire/option_fields.h"
 
@@ -64,13 +65,13 @@ static int parse_field(struct entry *e, struct slice key, struct slice value, st
 }
 
 int entries_add_json(struct entries *to, struct slice name, struct slice object,
-                     struct zones *zones, char why[ENTRY_WHY_SIZE])
+                     struct zones *zones, char why[ENTRY_WHY_SIZE], struct entry_fault *ret_warning)
 {
     struct buf texts[ENTRY_FIELDS] = {0};
     struct field_list pairs = field_pairs_of(object);
     struct entry e;
     int error = 0;
-    why[0] = '\0';
+    why[0] = ret_warning->text[0] = '\0';
     if (!pairs.left.data)
         return format_key_error(
             why, slice_str("a schedule"),
@@ -81,6 +82,8 @@ int entries_add_json(struct entries *to, struct slice name, struct slice object,
     /* As in a file, a schedule that has had its last run stays valid, for the next deploy. */
     error = error ? error : entry_check(&e, zones, 0, entries_note_first, why);
     error = error ? error : entries_add(to, &e);
+    if (!error)
+        (void)entry_zone_is_ignored(&e, zones, ret_warning);
     for (unsigned i = 0; i < ENTRY_FIELDS; i++)
         buf_fini(&texts[i]);
     return error;

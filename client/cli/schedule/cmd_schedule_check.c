@@ -191,12 +191,10 @@ static int tell_entries(const struct check *c)
 
 /* ---- the command ---- */
 
-static int run(struct cli *cli, const void *values, char **args, int count)
+static int check_file(struct cli *cli, const char *path, const struct check_values *v, bool strict)
 {
-    const struct check_values *v = values;
-    struct check c = {.cli = cli, .path = args[0]};
+    struct check c = {.cli = cli, .path = path};
     uint64_t from_ms = v->from.given ? v->from.value : clock_wall_ms();
-    (void)count;
     c.from = (int64_t)(from_ms / SECOND_MS);
     c.count = v->count.given ? v->count.value : 1;
     int status = schedules_zones(cli, &c.zones);
@@ -204,7 +202,8 @@ static int run(struct cli *cli, const void *values, char **args, int count)
         return status;
     yaml_faults_init(&c.faults, ENTRIES_FAULTS_MAX);
     yaml_faults_init(&c.warnings, ENTRIES_FAULTS_MAX);
-    int error = entries_read(&c.entries, c.path, c.zones, c.from, &c.faults, &c.warnings);
+    int error = (strict ? entries_read_strict : entries_read)(&c.entries, c.path, c.zones, c.from,
+                                                              &c.faults, &c.warnings);
     if (!cli->json)
         print_faults(&c, &c.warnings, yaml_warning_print, "warnings");
     status = error ? tell_faults(&c, error) : tell_entries(&c);
@@ -213,6 +212,19 @@ static int run(struct cli *cli, const void *values, char **args, int count)
     yaml_faults_fini(&c.warnings);
     zones_free(c.zones);
     return status;
+}
+
+int schedules_check_for_start(const struct cli *cli, const char *path)
+{
+    struct cli as_text = *cli;
+    as_text.json = false;
+    return check_file(&as_text, path, &(struct check_values){0}, false);
+}
+
+static int run(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)count;
+    return check_file(cli, args[0], values, true);
 }
 
 const struct cli_command cmd_schedule_check = {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "client/schedules/entries_file.h"
+#include "client/schedules/entry_zone.h"
 #include "proto/base/text/lookalike.h"
 #include "proto/json/json.h"
 #include "proto/wire/wire.h"
@@ -48,6 +49,7 @@ int entry_options_read(const struct entry_options *options, const char *name, st
                        void *user)
 {
     struct entry e;
+    struct entry_fault ignored_zone;
     struct buf args;
     why[0] = '\0';
     buf_init(&args, ARGS_MAX);
@@ -57,6 +59,8 @@ int entry_options_read(const struct entry_options *options, const char *name, st
         error = entry_check(&e, zones, now, entries_note_first, why);
     if (!error)
         entry_doubts(&e, zones, now, warn, user);
+    if (!error && entry_zone_is_ignored(&e, zones, &ignored_zone))
+        warn(user, &ignored_zone);
     if (!error && wire_encode_schedule(out, &e.schedule))
         error = out->error == MUSTER_ENOMEM ? MUSTER_ENOMEM : MUSTER_ETOOBIG;
     if (error && !*why)

@@ -18,6 +18,10 @@ int schedules_check_names(const struct cli *cli, const char *command, char **wor
 /* Opens this machine's time zones. Returns 0, or the exit status after printing the error. */
 int schedules_zones(const struct cli *cli, struct zones **ret);
 
+/* Like `muster schedule check`, but fails only for what would keep a scheduler from starting.
+ * Returns the exit status. */
+int schedules_check_for_start(const struct cli *cli, const char *path);
+
 /* Reports that there is no such schedule, and suggests a similar one. Returns the exit status. */
 int schedules_not_found(struct cli *cli, const char *name);
 

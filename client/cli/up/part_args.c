@@ -9,6 +9,7 @@
 
 #include "client/cli/cluster/scope_changes.h"
 #include "client/cli/program_exec.h"
+#include "client/cli/schedule/schedules.h"
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/data_dir.h"
 #include "client/cli/up/job_lines.h"
@@ -289,15 +290,16 @@ int part_exec_check(struct up *up, enum part_id id)
     static struct words w;
     if ((id == PART_DEFAULTS || id == PART_LIMITS) && up->config.hashes[scope_form_of(id)->section])
         return scope_file_read_and_send(up->cli, up->config.path, scope_form_of(id), true, NULL);
+    if (id == PART_SCHEDULER && up->config.hashes[SECTION_SCHEDULES])
+        return schedules_check_for_start(up->cli, up->config.path);
     if (id == PART_BROKER || id == PART_WORKER) {
         (id == PART_BROKER ? build_broker_args : build_worker_args_and_env)(&w, up);
         add_word(&w, "--only-check");
     } else if (id == PART_WEB) {
         build_web_check_args(&w, up);
-    } else if (id == PART_ALERTS ||
-               (id == PART_SCHEDULER && up->config.hashes[SECTION_SCHEDULES])) {
+    } else if (id == PART_ALERTS) {
         add_word(&w, "muster");
-        add_word(&w, id == PART_ALERTS ? "alerts" : "schedule");
+        add_word(&w, "alerts");
         add_word(&w, "check");
         add_word(&w, up->config.path);
     }

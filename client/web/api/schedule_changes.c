@@ -18,12 +18,15 @@
 #include "client/web/routes.h"
 #include "client/web/web.h"
 
+#define UPCOMING_TIMES 5 /* as in the answer to a GET */
+
 struct change {
     const char *source;
     bool allow_empty;
     struct entries entries;
     /* JSON objects used as sets of names: the schedules to put, and those to delete. */
     json_t *names, *obsolete;
+    json_t *warnings; /* an array of sentences */
     struct schedules_cursor cursor;
     uint32_t sent;              /* entries that were sent to the broker */
     void *next_obsolete;        /* the next name in `obsolete` to delete */
@@ -36,6 +39,7 @@ static void change_free(struct request *r)
     entries_fini(&c->entries);
     json_decref(c->names);
     json_decref(c->obsolete);
+    json_decref(c->warnings);
     free(c);
 }
 
@@ -49,14 +53,34 @@ static json_t *keys_as_array(json_t *set)
     return list;
 }
 
+/* Takes over `answer`. */
+static void answer_with_warnings(struct request *r, json_t *answer)
+{
+    const struct change *c = r->state;
+    if (json_array_size(c->warnings))
+        (void)json_object_set(answer, "warnings", c->warnings);
+    answer_json(r, answer);
+}
+
+static void on_put_schedule_reply(struct request *r, int error, muster_reply_t *reply)
+{
+    struct schedule_status status;
+    if (!schedule_parse_or_answer_error(r, error, reply, &status))
+        return;
+    json_t *tree = schedule_json(&status, UPCOMING_TIMES);
+    int failed = redact_args_in_place(json_object_get(json_object_get(tree, "entry"), "args"));
+    answer_with_warnings(r, failed ? NULL : json_incref(tree));
+    json_decref(tree);
+}
+
 static void answer_change_result(struct request *r)
 {
     const struct change *c = r->state;
     if (!*r->name)
-        answer_json(r, json_pack("{s:o, s:o}", "schedules", keys_as_array(c->names), "deleted",
-                                 keys_as_array(c->obsolete)));
+        answer_with_warnings(r, json_pack("{s:o, s:o}", "schedules", keys_as_array(c->names),
+                                          "deleted", keys_as_array(c->obsolete)));
     else if (c->entries.count)
-        web_schedule(r);
+        schedule_fetch_named_in_url(r, on_put_schedule_reply);
     else if (json_object_size(c->obsolete))
         answer_json(r, json_pack("{s:s, s:b}", "name", r->name, "deleted", true));
     else
@@ -205,7 +229,11 @@ static bool parse_schedule_entry(struct request *r, struct slice name, struct sl
 {
     struct change *c = r->state;
     char why[ENTRY_WHY_SIZE] = "";
-    int error = entries_add_json(&c->entries, name, object, r->web->zones, why);
+    struct entry_fault warning;
+    int error = entries_add_json(&c->entries, name, object, r->web->zones, why, &warning);
+    if (*warning.text)
+        (void)json_array_append_new(
+            c->warnings, json_sprintf("schedule %.*s: %s", SLICE_FMT(name), warning.text));
     if (!error)
         error = redact_check_input(field_value(object, "args"), why, sizeof why);
     struct slice queue =
@@ -271,8 +299,9 @@ static bool parse_params_into_new_change(struct request *r)
         buf_init(&c->entries.bytes, SCHEDULES_BYTES_MAX);
         c->names = json_object();
         c->obsolete = json_object();
+        c->warnings = json_array();
     }
-    if (c && c->names && c->obsolete)
+    if (c && c->names && c->obsolete && c->warnings)
         return param_flag(r, "allow_empty", &c->allow_empty);
     answer_problem(r, MUSTER_ENOMEM, "%s", "");
     return false;

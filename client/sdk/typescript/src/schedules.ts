@@ -28,7 +28,7 @@ const DEPENDENT_OPTIONS = [
 ] as const;
 
 interface Fields extends Omit<JobOptions, (typeof KEYS | typeof DEPENDENT_OPTIONS)[number]> {
-  /** IANA time zone of `cron`. Default: "UTC". */
+  /** IANA time zone of `cron`. It has no effect on `every`. Default: "UTC". */
   timezone?: string | undefined;
   /** What happens if an earlier run has not ended. Default: "skip". */
   overlap?: "skip" | "queue_one" | "allow" | "cancel_old" | undefined;
@@ -98,11 +98,18 @@ const entryToJson = (name: string, entry: ScheduleEntry) =>
   encode(snakeCaseKeys(entry), `schedule ${name}`);
 const isObject = <Reply>(reply: Reply) => typeof reply === "object" && reply;
 
+/** Sends a put or a sync, and prints the warnings in the reply. */
+async function store<Reply>(path: string, body: string): Promise<Reply> {
+  const reply = await request(isObject<Reply & { warnings?: string[] }>, "PUT", path, { body });
+  for (const warning of reply.warnings ?? []) console.warn(`muster: ${warning}`);
+  return reply;
+}
+
 /** Creates or replaces one schedule. If it was paused, it stays so. */
 export async function putSchedule<J>(name: string, schedule: Schedule<J>): Promise<void> {
   const entry = await buildEntry(name, schedule as Schedule);
   if (state.fake) state.fake.schedules.put("app", { [name]: entry });
-  else await request(isObject, "PUT", schedulePath(name), { body: entryToJson(name, entry) });
+  else await store(schedulePath(name), entryToJson(name, entry));
 }
 
 /** Deletes a schedule of `putSchedule()`. Returns whether it existed. */
@@ -135,5 +142,5 @@ export async function syncSchedules<Jobs>(
     ([name, one]) => `"${name}":${entryToJson(name, one)}`,
   );
   const path = `/v1/schedules?source=app/${set}&allow_empty=${allowEmpty}`;
-  return request(isObject<Synced>, "PUT", path, { body: `{${members}}` });
+  return store<Synced>(path, `{${members}}`);
 }

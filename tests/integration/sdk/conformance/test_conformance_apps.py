@@ -255,6 +255,7 @@ class Real(WebCase, AppChecks):
             with self.subTest(language):
                 self.check_schedules(client, self.stored_schedules)
                 self.check_refused_schedules(client)
+                self.check_warnings_about_schedules(client)
                 self.check_failure_handlers(client, cases.FAILURES + cases.SUPERVISED_FAILURES)
                 self.check_job_and_queue_listing(client)
                 self.check_own_slots_never_overflow(client,
@@ -281,6 +282,15 @@ class Real(WebCase, AppChecks):
             self.assertFits(client.ask(do, name="theirs", entry=cases.YEARLY),
                             {"thrown": {"message": Has("app/other")}})
         self.assertEqual(self.stored_schedules(), before)
+        client.ask("sync_schedules", name="other", entries={}, options={"allow_empty": True})
+
+    def check_warnings_about_schedules(self, client):
+        entry = {"job": "report", "args": {}, "every": "7d", "timezone": "Asia/Tokyo"}
+        client.ask("put_schedule", name="single", entry=entry)
+        client.ask("sync_schedules", name="other", entries={"member": entry})
+        for name in "single", "member":
+            self.assertRegex(client.program.log(), rf"muster: schedule {name}: .*0 0 \* \* thu")
+        client.ask("delete_schedule", name="single")
         client.ask("sync_schedules", name="other", entries={}, options={"allow_empty": True})
 
     def check_own_slots_never_overflow(self, client, gate):

@@ -92,7 +92,9 @@ static void each_doubtful_value_gets_one_warning(void **state)
         "6:17: a: args: 08901 is the number 8901 here; write \"08901\" in quotes to keep it as "
         "text\n"
         "7:25: b: timezone: \"Etc/GMT+5\" is 5 hours behind UTC, because its sign is reversed; if "
-        "you meant 5 hours ahead of UTC, write \"Etc/GMT-5\", or use a location\n");
+        "you meant 5 hours ahead of UTC, write \"Etc/GMT-5\", or use a location\n"
+        "9:14: d: `timezone` has no effect on `every`, which counts in UTC; for local time in EST, "
+        "write cron: \"*/5 * * * *\" instead, or else remove `timezone`\n");
     assert_int_equal(load_schedules_text("schedules:\n  a: {every: 5m, kind: x, args: no}\n  b:\n"),
                      MUSTER_EINVAL);
     assert_int_equal(warnings.count, 1);

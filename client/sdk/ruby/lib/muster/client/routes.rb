@@ -16,7 +16,7 @@ module Muster
       end
 
       def put_schedule(name, entry)
-        api("PUT", schedule_route(name), JSON.generate(entry))
+        store_schedules(schedule_route(name), entry)
       end
 
       def delete_schedule(name)
@@ -30,7 +30,7 @@ module Muster
 
       def sync_schedules(source, entries, allow_empty)
         query = encode_query(source:, allow_empty:)
-        api("PUT", "schedules?#{query}", JSON.generate(entries))
+        store_schedules("schedules?#{query}", entries)
       end
 
       # Sums the rows of each queue, since each broker reports its own part.
@@ -53,6 +53,12 @@ module Muster
       end
 
       private
+
+      def store_schedules(route, body)
+        answer = api("PUT", route, JSON.generate(body))
+        answer["warnings"]&.each { warn "muster: #{_1}" }
+        answer
+      end
 
       def parse_body(text, content_type)
         return JSON.parse(text) unless content_type == "application/x-ndjson"
