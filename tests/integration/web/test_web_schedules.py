@@ -53,6 +53,17 @@ class Schedules(Changes, WebCase):
         self.assertEqual([(one["what"], one["status"]) for one in self.get("/v1/orders?limit=4")],
                          [("DELETE", 404), ("DELETE", 200), ("DELETE", 409), ("PUT", 200)])
 
+    def test_group(self):
+        longest = "é" * 128
+        self.put("/v1/schedules/web", {**DAILY, "group_key": longest})
+        self.muster("schedule", "put", "cli", "--every=24h", "--kind=good", "--group=none")
+        for name, group in ("web", longest), ("cli", "none"):
+            self.assertEqual(self.get(f"/v1/schedules/{name}")["entry"]["group_key"], group)
+            self.assertRegex(self.muster("schedule", "show", name).out, f"(?m)^group_key +{group}$")
+        for wrong in "", longest + "x", "a\0b", 7:
+            self.assert_problem(self.ask("PUT", "/v1/schedules/web", {**DAILY, "group_key": wrong}),
+                                400, "invalid", "group_key")
+
     def test_args_are_those_of_a_submit(self):
         for args in (ARGS, "null", '"text"', "[]"):
             self.put(SHOP, f'{{"a":{{"every":"24h","kind":"good","args":{args}}}}}'.encode())

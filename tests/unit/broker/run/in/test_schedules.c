@@ -149,7 +149,6 @@ static struct msg_schedule full(void)
     s.end_ms = 1700000000001;
     s.paused = 1;
     s.description = slice_str("the whole of it");
-    s.group_key = slice_str("acme");
     return s;
 }
 
@@ -181,7 +180,6 @@ static void a_schedule_takes_all_options(void **state)
     assert_int_equal(def->start_ms, 1700000000000);
     assert_int_equal(def->end_ms, 1700000000001);
     assert_true(def->paused);
-    assert_true(slice_is(def->group, "acme"));
 }
 
 /* Ways to break one. */
