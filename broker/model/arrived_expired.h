@@ -8,10 +8,14 @@
 #define ARRIVED_EXPIRED_EXPIRY_MS 1
 #define ARRIVED_EXPIRED_DELAY_MS  60000 /* leaves room for a clock that is set back */
 
+static inline bool times_say_arrived_expired(uint64_t expires_in_ms, uint64_t delay_ms)
+{
+    return expires_in_ms == ARRIVED_EXPIRED_EXPIRY_MS && delay_ms == ARRIVED_EXPIRED_DELAY_MS;
+}
+
 static inline bool job_arrived_expired(const struct job_head *head, const struct job_spec *spec)
 {
-    return spec->expires_ms == head->created_ms + ARRIVED_EXPIRED_EXPIRY_MS &&
-           head->delay_ms == ARRIVED_EXPIRED_DELAY_MS;
+    return times_say_arrived_expired(spec->expires_ms - head->created_ms, head->delay_ms);
 }
 
 #endif

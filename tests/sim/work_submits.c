@@ -66,6 +66,15 @@ static void apply_option_text(struct draft *d, enum job_option option)
 
 /* ---- times and attempts ---- */
 
+/* Submits are refused unless they expire later than this. */
+static uint64_t due_in_ms(const struct draft *d)
+{
+    const struct job_value *values = d->job.options.values;
+    if (HAS(d, at))
+        return values[JOB_OPTION_at].number - world.wall_ms;
+    return values[JOB_OPTION_delay].number + values[JOB_OPTION_debounce].number;
+}
+
 static void choose_timing_and_retry_options(struct draft *d)
 {
     uint64_t pace_ms = world.plan.pace_ms;
@@ -77,7 +86,7 @@ static void choose_timing_and_retry_options(struct draft *d)
             SET_MS(d, at, world.wall_ms + random_ms(5 * pace_ms));
     }
     if (USES(expiry) && chance(20))
-        SET_MS(d, expires_in, random_ms(8 * pace_ms));
+        SET_MS(d, expires_in, due_in_ms(d) + random_ms(8 * pace_ms));
     if (USES(timeouts) && chance(20))
         SET_MS(d, run_timeout, random_ms(pace_ms));
     if (USES(timeouts) && chance(10))

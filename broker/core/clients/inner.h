@@ -42,6 +42,11 @@ struct lane *lane_find_or_create(struct core *core, struct slice queue, struct s
  * `lane` may be NULL. lane_find_or_create() calls this itself. */
 void warn_if_served_elsewhere(struct core *core, struct lane *lane);
 
+/* ---- submit_expiry.c ---- */
+/* Returns the text of a refusal, or NULL if the jobs are due in time. The event must have its
+ * defaults. */
+const char *submit_expiry_fault(struct core *core, const struct event *event);
+
 /* ---- submits.c, dones.c ---- */
 /* A job that no client submits: the run of a schedule, or the handler of a failure. */
 struct own_job {

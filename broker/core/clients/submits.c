@@ -290,11 +290,6 @@ void core_on_submit(struct core *core, const struct event *e)
     struct client *c = e->route ? client_on(core, e->route) : NULL;
     if ((e->route && !is_first(core, c, e)) || !has_room(core, c, e))
         return;
-    struct lane *lane = lane_find_or_create(core, e->submit.queue, e->submit.kind);
-    if (!lane) {
-        busy(core, e->route, e->submit.number, MUSTER_ELANES, 60000, WHY_LANES_FULL);
-        return;
-    }
     struct event filled = *e;
     if (e->submit.asked.spec.debounce_ms)
         begin_debounce(&filled.submit.asked);
@@ -303,6 +298,17 @@ void core_on_submit(struct core *core, const struct event *e)
     enum job_purpose purpose =
         e->submit.asked.spec.run_if == RUN_IF_COMPLETED ? PURPOSE_WORK : PURPOSE_CLEANUP;
     defaults_apply_to_request(core, e->submit.queue, e->submit.kind, purpose, &filled.submit.asked);
+    /* A row of the inbox is already committed, so nobody would hear of its refusal. */
+    const char *fault = c ? submit_expiry_fault(core, &filled) : NULL;
+    if (fault) {
+        busy(core, e->route, e->submit.number, MUSTER_EINVAL, 0, WHY_NOT_STORED)->busy.text = fault;
+        return;
+    }
+    struct lane *lane = lane_find_or_create(core, e->submit.queue, e->submit.kind);
+    if (!lane) {
+        busy(core, e->route, e->submit.number, MUSTER_ELANES, 60000, WHY_LANES_FULL);
+        return;
+    }
     take_in(core, c, &filled, lane);
 }
 

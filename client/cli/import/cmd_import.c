@@ -12,6 +12,7 @@
 #include "client/cli/jobs/job_batch_wait.h"
 #include "client/cli/submit/bulk_timeout.h"
 #include "proto/base/os/clock.h"
+#include "proto/model/expiry.h"
 
 #define ROW(name, kind, argument, help, field, ...)                                                \
     {                                                                                              \
@@ -65,6 +66,18 @@ static enum quoting parse_quoting(const char *text)
     return on ? QUOTING_ON : off ? QUOTING_OFF : QUOTING_UNKNOWN;
 }
 
+/* The broker would refuse these jobs, but --dry-run does not ask it. */
+static int check_expiry(const struct import *im)
+{
+    const struct job_value *values = im->job.options.values;
+    uint64_t at_ms = values[JOB_OPTION_at].number, now_ms = clock_wall_ms();
+    uint64_t due_in_ms = at_ms > now_ms ? at_ms - now_ms : values[JOB_OPTION_delay].number;
+    char why[EXPIRY_WHY_SIZE];
+    if (expiry_check(values[JOB_OPTION_expires_in].number, due_in_ms, at_ms ? "at" : "delay", why))
+        return cli_usage(im->cli, "import", "%s", why);
+    return 0;
+}
+
 static int check_and_apply_options(struct import *im)
 {
     const struct import_values *v = im->values;
@@ -98,7 +111,7 @@ static int check_and_apply_options(struct import *im)
                               .skip = v->skip.value};
     return job_options_check_conflicts(&im->job.options, true, why)
                ? cli_usage(im->cli, "import", "%s", why)
-               : 0;
+               : check_expiry(im);
 }
 
 /* Reads the input again from the offset `start`, or else its copy. */

@@ -112,13 +112,8 @@ static int refuse_option(const struct cli *cli, const char *command, enum job_op
 }
 
 /* Reports options that are valid but do not do what people may expect. */
-static void warn(const struct cli *cli, const struct submit_values *v,
-                 const struct job_options *options)
+static void warn(const struct cli *cli, const struct submit_values *v)
 {
-    uint64_t expires_ms = options->values[JOB_OPTION_expires_in].number;
-    if (expires_ms && (options->values[JOB_OPTION_delay].number >= expires_ms ||
-                       options->values[JOB_OPTION_debounce].number >= expires_ms))
-        cli_remark(cli, "the job will never run: it expires before its delay is over");
     if (cli->timeout.given && !v->wait && !v->asked[JOB_OPTION_run_timeout])
         cli_note(cli, "--timeout limits only how long to wait for the broker; for the job's time "
                       "limit, use --run-timeout");
@@ -149,7 +144,7 @@ static int check_values(const struct cli *cli, const struct submit_values *v)
         return cli_usage(cli, "submit",
                          "--idempotency-key must be at most %zu bytes when used with --file",
                          key_room(v));
-    warn(cli, v, &options);
+    warn(cli, v);
     return check_file_values(cli, v);
 }
 

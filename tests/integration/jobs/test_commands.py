@@ -135,9 +135,6 @@ class Names(Case):
         """What people may mean is said, with a command that works."""
         told = self.muster("submit", "work", "--at", "tomorrow 13:00", status=2).err
         self.assertIn("""; try --at "$(date -Is -d 'tomorrow 13:00')"\n""", told)
-        for later in (["--delay=5s"], ["--unique=k", "--debounce=5s"]):
-            told = self.muster("submit", "work", *later, "--expires-in", "1s").err
-            self.assertIn("the job will never run: it expires before", told)
 
     def test_large_args(self):
         """Too many are refused before they are read as JSON: a fault in them is not found. Blanks

@@ -72,7 +72,7 @@ class Retry(Case):
         """It never runs after its time; it ends there as soon as somebody looks or waits."""
         job = self.json("submit", "work", "--expires-in", "300ms", "--wait", status=1)
         self.assertEqual(job["state"], "expired")
-        other = self.submit("work", "--expires-in", "300ms", "--delay", "1h")
+        other = self.submit("work", "--expires-in", "300ms", "--delay", "200ms")
         self.assertEqual(self.json("wait", other, status=1)[0]["state"], "expired")
         other = self.submit("work", "--expires-in", "100ms")
         self.wait_state(other, "expired")

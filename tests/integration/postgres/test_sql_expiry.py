@@ -2,6 +2,7 @@
 from lib.late_jobs import AGE_S, Json, check_late_jobs, late_jobs
 from lib.main import main
 from lib.postgres_case import FromSql
+from lib.programs import wait_for
 
 
 def submit_statement(args: str, options: Json) -> str:
@@ -18,6 +19,12 @@ class Expiry(FromSql):
         backdate = f"UPDATE muster.inbox SET since = since - interval '{AGE_S} s'"
         check_late_jobs(self, "default", jobs,
                         lambda: self.sql(f"BEGIN; {submits} {backdate}; COMMIT"))
+
+    def test_a_row_that_cannot_start_in_time_is_not_refused(self) -> None:
+        self.start_broker_and_intake()
+        self.muster("defaults", "set", "--queue=default", "--expires-in=1h")
+        self.sql(submit_statement("late", {"delay": "9h"}))
+        wait_for(lambda: self.json("list"), "the row has become a job")
 
 
 if __name__ == "__main__":

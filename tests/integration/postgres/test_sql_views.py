@@ -121,7 +121,7 @@ class Jobs(Views):
         expiry only when asked."""
         self.cluster.start_broker()
         self.submit("k", "--expires-in=1s")
-        self.submit("k", "--expires-in=1s", "--delay=1h")
+        self.submit("k", "--expires-in=1ms", "--delay=1m")  # as from a spool
         self.submit("k", "--expires-in=1h")
         wait_for(lambda: self.sql("SELECT state, count(*) FROM muster.jobs GROUP BY 1 ORDER BY 1")
                  == "expired|2\nready|1", lambda: self.sql("SELECT * FROM muster.jobs"), 10)

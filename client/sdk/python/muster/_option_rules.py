@@ -3,10 +3,11 @@
 proto/vectors/job_options.txt keeps these rules the same as muster's.
 """
 import re
+import time
 from datetime import datetime
 from typing import Any
 
-from ._errors import InvalidError
+from ._errors import InvalidError, MusterError
 from ._options import DURATIONS, NAME, to_milliseconds
 from ._values import to_json
 
@@ -31,11 +32,37 @@ _PATTERNS = {
 _MAX_BYTES = {"idempotency_key": 256, "group_key": 256, "unique_key": 256, "meta": 1024}
 _JOB_ID = re.compile("[6-9][0-9a-hjkmnp-tv-z]{12}")
 _AFTER_MAX = 32
+_EXPIRES_BEFORE_DUE = "the job would expire before it is due"  # as in proto/model/expiry.c
 
 
 def find_option_fault(options: dict[str, Any]) -> str | None:
     faults = (_find_wrong_value(name, value) for name, value in options.items() if name != "args")
-    return next(filter(None, faults), None) or _find_conflict(options)
+    return next(filter(None, faults), None) or _find_conflict(options) or find_expiry_fault(options)
+
+
+def is_expiry_refusal(outcome: object) -> bool:
+    return isinstance(outcome, MusterError) and _EXPIRES_BEFORE_DUE in str(outcome)
+
+
+def find_expiry_fault(options: dict[str, Any]) -> str | None:
+    expires_ms = _ms_from_now("expires_in", options)
+    for name in "delay", "debounce", "at":
+        due_ms = _ms_from_now(name, options)
+        if 0 < expires_ms <= due_ms:
+            return (f"{_EXPIRES_BEFORE_DUE}: it expires in {expires_ms}ms (expires_in) and is due "
+                    f"in {due_ms}ms ({name}); raise expires_in")
+    return None
+
+
+def _ms_from_now(name: str, options: dict[str, Any]) -> int:
+    """Returns 0 if the option does not give a time."""
+    try:
+        if name != "at":
+            return to_milliseconds(options[name], name)
+        at = datetime.fromisoformat(options[name].replace("Z", "+00:00"))
+        return round((at.timestamp() - time.time()) * 1000)
+    except (KeyError, ValueError):
+        return 0
 
 
 def _find_wrong_value(name: str, value: Any) -> str | None:

@@ -20,6 +20,7 @@ require_relative "muster/dev_sources"
 # Submits and runs jobs. All methods may be called from any thread, and after a fork.
 module Muster
   autoload :Database, "#{__dir__}/muster/database"
+  autoload :Expiry, "#{__dir__}/muster/expiry"
   autoload :Fake, "#{__dir__}/muster/fake"
   autoload :JobLogger, "#{__dir__}/muster/job_logger"
   autoload :OpenTelemetry, "#{__dir__}/muster/open_telemetry"

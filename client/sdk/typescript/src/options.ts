@@ -1,6 +1,6 @@
 // The options of a job, and their names in muster's JSON and SQL.
 import { parseDuration } from "./duration.js";
-import { invalidError } from "./errors.js";
+import { invalidError, type MusterError } from "./errors.js";
 import type { Duration } from "./info.js";
 import { utf8Length } from "./utf8.js";
 
@@ -147,6 +147,32 @@ export type CheckedOptions = {
       ? string[]
       : string | number;
 };
+
+/** As in proto/model/expiry.c. */
+const EXPIRES_BEFORE_DUE = "the job would expire before it is due";
+
+export const isExpiryRefusal = (error: Error) => error.message.includes(EXPIRES_BEFORE_DUE);
+
+/** Returns NaN if the option does not give a time. */
+function msFromNow(name: OptionName, options: CheckedOptions): number {
+  const text = String(options[name]);
+  if (name === "at") return Date.parse(text) - Date.now();
+  return /^\d/.test(text) ? parseDuration(text, name) : Number.NaN;
+}
+
+/** Returns the error that the broker would give a job that expires before it is due. */
+export function findExpiryRefusal(options: CheckedOptions): MusterError | undefined {
+  const expiresMs = msFromNow("expiresIn", options);
+  for (const name of ["delay", "debounce", "at"] as const) {
+    const dueMs = msFromNow(name, options);
+    if (expiresMs > 0 && expiresMs <= dueMs)
+      return invalidError(
+        `${EXPIRES_BEFORE_DUE}: it expires in ${expiresMs}ms (expiresIn) and is due in ` +
+          `${dueMs}ms (${name}); raise expiresIn`,
+      );
+  }
+  return undefined;
+}
 
 export function checkName(name: unknown, what: string): void {
   if (typeof name === "string" && /^[A-Za-z0-9][\w.:/-]{0,127}$/.test(name)) return;

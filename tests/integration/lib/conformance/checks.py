@@ -73,6 +73,17 @@ class Checks:
         self.assertFits(client.ask("submit", kind="two words", args=1),
                         {"thrown": {"code": "invalid"}})
 
+    def check_expiry_before_due(self, client, key):
+        """Checks that a job is refused unless it is due before it expires."""
+        def submit(**options):
+            options["expires_in"] = "1h"
+            return client.ask("submit", kind="echo", args=1, options=options)
+        refused = {"thrown": {"code": "invalid", "message": cases.Has("expire before it is due")}}
+        for options in ({"delay": "1h"}, {"at": "2090-01-31T09:00:00Z"},
+                        {"unique_key": key, "debounce": "2h"}):
+            self.assertFits(submit(**options), refused)
+        self.assertFits(client.ask("cancel", id=submit(delay="59m")["id"]), {"state": "cancelled"})
+
     def check_duplicates_in_other_batches(self, client, prefix):
         """Checks that a duplicate is refused if its batch would miss the job's end or result."""
         def submit(key, batch, **options):

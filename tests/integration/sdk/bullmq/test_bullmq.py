@@ -70,6 +70,13 @@ class Backend(BullmqCase):
             self.assertIn(name, message)
         self.assertEqual((len(self.json("list")), self.get("/v1/schedules")), (1, []))
 
+    def test_a_job_that_is_delayed_beyond_the_default_expiry_does_not_expire(self):
+        self.muster("defaults", "set", "--queue=shop", "--expires-in=1m")
+        self.evaluate("""await queue.addBulk([600_000, 30_000].map(
+            (delay) => ({ name: "x", data: delay, opts: { delay } }))); return 0""")
+        self.assertEqual({job["args"]: bool(job["expires_at"]) for job in self.json("list")},
+                         {600_000: False, 30_000: True})
+
     def test_an_older_bullmq_is_told_to_upgrade(self):
         module = self.folder / "node_modules/bullmq"
         module.unlink()

@@ -68,6 +68,14 @@ class Newest(CeleryCase):
     def restart_web(self):
         self.start_web(f"--listen=127.0.0.1:{self.port}")
 
+    def test_a_task_that_would_expire_before_it_is_due_is_sent(self):
+        self.muster("defaults", "set", "--queue=short", "--expires-in=1m")
+        self.run_python("mark.apply_async(countdown=600, expires=5, queue='own')\n"
+                        "mark.apply_async(countdown=600, queue='short')\n"
+                        "mark.apply_async(countdown=30, queue='short')")
+        expires = [(job["queue"], bool(job["expires_at"])) for job in self.json("list")]
+        self.assertCountEqual(expires, [("own", False), ("short", False), ("short", True)])
+
     def test_groups(self):
         self.run_python(GROUPS)
 

@@ -34,6 +34,16 @@ class Retries(SidekiqCase):
         self.assertEqual(self.json("queues")[0]["failed"], len(expected))
         self.assertIn("the job was parked; changes to its args were not saved", worker.out())
 
+    def test_a_job_that_is_scheduled_beyond_its_expiry_does_not_expire(self):
+        self.use_sidekiq()
+        self.muster("defaults", "set", "--queue=default", "--expires-in=1m")
+        self.run_to_end("ruby", *FLAGS, "-e", """
+            Sidekiq::Client.push_bulk("class" => Cursor, "args" => [["late"], ["soon"]],
+                                      "at" => [600, 30].map { Time.now.to_f + _1 })
+            Cursor.set(queue: "other", muster: { expires_in: 60 }).perform_in(600, "own")""")
+        expires = {job["args"]["args"][0]: bool(job["expires_at"]) for job in self.json("list")}
+        self.assertEqual(expires, {"late": False, "soon": True, "own": False})
+
     def test_the_installed_sidekiq(self):
         self.compare(newer=False)
 

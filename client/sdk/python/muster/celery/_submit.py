@@ -8,6 +8,7 @@ from kombu.utils.functional import retry_over_time
 
 from .._config import config
 from .._errors import MusterError
+from .._option_rules import is_expiry_refusal
 from .._transport.failure import PERMANENT_CODES
 from .._transport.outbox import Entry, get_outbox
 from .._transport.precheck import learn_max_payload
@@ -102,6 +103,8 @@ class Submit:
             self._resolve_conflict()
         elif entry.outcome.code == "too_big" and "body" not in self._job["args"]:
             self._compress()
+        elif is_expiry_refusal(entry.outcome) and "expires_in" not in self._job:
+            self._job["expires_in"] = "none"  # the task runs when it is due, as on Redis
         else:
             self._fail(entry.outcome)
 

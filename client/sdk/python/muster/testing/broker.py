@@ -6,6 +6,7 @@ from typing import Any
 
 from .._errors import MusterError
 from .._info import BatchInfo, JobInfo
+from .._option_rules import find_expiry_fault
 from .._steps.calls import COLLECTOR_KIND
 from .._transport.outbox import Entry
 from .._values import to_json
@@ -53,6 +54,8 @@ class FakeBroker:
         return entries
 
     def store_one(self, id: str, kind: str, args: Any, **options: Any) -> FakeJob:
+        if fault := find_expiry_fault(options):
+            raise MusterError(fault)
         get = options.get
         job = FakeJob(
             id, kind, get("queue", "default"), "ready", args, options=options, batch=get("batch"),

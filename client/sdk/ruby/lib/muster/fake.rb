@@ -90,6 +90,7 @@ module Muster
 
     def submit_one(submission)
       key = submission.options[:idempotency_key]
+      Expiry.check(submission.options)
       @lock.synchronize do
         store_job(Job.build(format("%013d", @jobs.size + 1), submission, inline), key)
       end

@@ -23,7 +23,7 @@ module Muster
                 %i[unique_key batch], %i[unique_key after]].freeze
     # These values say the same as leaving the option out.
     UNSET = { delay: ["0ms"], at: ["none"], unique_until: %w[started none], after: [[]],
-              idempotency_until: ["none"] }.freeze
+              idempotency_until: ["none"], expires_in: ["none"] }.freeze
 
     class << self
       # Raises if the broker would refuse these options, which Options.normalize has returned.
@@ -39,6 +39,7 @@ module Muster
         end
         check_combinations(given)
         check_after_and_debounce_max(given)
+        Expiry.check(given)
       end
 
       # The broker cannot check this, since a job without a key is sent with a generated one.

@@ -9,6 +9,9 @@ module Muster
 
     attr_reader :kind, :json, :options, :sql, :spool, :number
     attr_accessor :on_stored
+    # If true, the job loses an expiry that comes before it is due, instead of being refused.
+    # @api private
+    attr_accessor :must_run
 
     # Yields each run of submissions that agree in `attribute`, and joins the block's results.
     def self.map_runs(all, attribute, &block)
@@ -38,6 +41,7 @@ module Muster
       options[:on_failure] = "#{kind}#{OnFailure::SUFFIX}" if options[:on_failure] == true
       checked = Options.normalize(options)
       checked.delete(:on_failure) unless checked[:on_failure]
+      checked.delete(:expires_in) if must_run && Expiry.outlasting_option(checked)
 
       @sql = checked.delete(:sql)
       @spool = checked.delete(:spool) { Muster.config.spool }
@@ -47,6 +51,9 @@ module Muster
       @number = Thread.current[:muster_submits].to_i + 1
       Thread.current[:muster_submits] = @number
     end
+
+    # @api private
+    def drop_expiry = @options = options.merge(expires_in: "none").freeze
 
     def use_sql(sql, may_wait:)
       @sql = sql

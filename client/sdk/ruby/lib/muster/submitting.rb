@@ -116,13 +116,23 @@ module Muster
     def store_submissions(submissions)
       outcomes = Submission.map_runs(submissions, :sql) do |part|
         through_sql = part.first.sql && !@fake
-        through_sql ? SQL.submit(part) : backend.submit(part)
+        through_sql ? SQL.submit(part) : store_in_backend(part)
       end
 
       submissions.zip(outcomes) do |submission, outcome|
         submission.on_stored&.call(outcome) if outcome.is_a?(Submitted)
       end
       outcomes
+    end
+
+    def store_in_backend(submissions)
+      outcomes = backend.submit(submissions)
+      return outcomes unless submissions.any?(&:must_run)
+
+      Expiry.retry_refused(submissions, outcomes) do |late|
+        late.select(&:must_run).each(&:drop_expiry)
+        backend.submit(late)
+      end
     end
   end
 end

@@ -2,7 +2,7 @@
 import type { Submitted } from "../client.js";
 import { type MusterError, SubmitError } from "../errors.js";
 import { storeJobs } from "../job.js";
-import type { CheckedOptions } from "../options.js";
+import { type CheckedOptions, isExpiryRefusal } from "../options.js";
 import { toDuration } from "./format.js";
 import { type PendingCall, probe } from "./offline-queue.js";
 import { isOutageError } from "./requests.js";
@@ -74,6 +74,10 @@ async function sendOnce(entry: Entry): Promise<MusterError | undefined> {
     entry.resolve(stored as Submitted);
     return undefined;
   } catch (error) {
+    if (error instanceof SubmitError && isExpiryRefusal(error) && !options.expiresIn) {
+      entry.job.options.expiresIn = "none"; // the job runs when it is due, as on Redis
+      return sendOnce(entry);
+    }
     return handleFailure(entry, error);
   }
 }

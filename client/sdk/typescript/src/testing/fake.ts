@@ -18,6 +18,7 @@ import type { AnyJob } from "../handler.js";
 import { type Attempt, type BatchInfo, hasEnded, type JobInfo } from "../info.js";
 import { Job } from "../job.js";
 import { decode, encode } from "../json.js";
+import { findExpiryRefusal } from "../options.js";
 import { idempotencyKeyOf } from "../transport/submit.js";
 import { indexByKind, JobRun } from "../worker/run.js";
 import { FakeBatch, waiterVerdict } from "./batch.js";
@@ -135,7 +136,7 @@ export class Fake implements FakeBackend {
         const message = `the idempotency key belongs to a job that is not in batch ${own.batch}`;
         return new SubmitError(new MusterError("key_conflict", message), false, key as string);
       }
-      const refusal = !known && this.#findBatchRefusal(own);
+      const refusal = findExpiryRefusal(jobs.options) ?? (!known && this.#findBatchRefusal(own));
       if (refusal) return new SubmitError(refusal, false, key ?? id);
       const job = known?.job ?? this.#addOrMerge({ job: own, definition, args });
       if (key !== undefined && !known)

@@ -3,7 +3,7 @@ import type { NewJobs } from "../backend.js";
 import { parseDuration } from "../duration.js";
 import { invalidError } from "../errors.js";
 import { encode } from "../json.js";
-import { type CheckedOptions, KEYS, OPTIONS } from "../options.js";
+import { type CheckedOptions, findExpiryRefusal, KEYS, OPTIONS } from "../options.js";
 import { checkPayloadSizes } from "./precheck.js";
 import { idempotencyKeyOf } from "./submit.js";
 
@@ -101,6 +101,8 @@ function toTemplate(text: string): TemplateStringsArray {
 }
 
 export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInSql[]> {
+  const refusal = findExpiryRefusal(jobs.options);
+  if (refusal) throw refusal;
   await checkPayloadSizes(jobs);
 
   const bindings = new Bindings();

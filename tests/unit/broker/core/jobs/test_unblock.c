@@ -388,15 +388,15 @@ static void test_a_job_does_not_expire_while_its_edit_is_being_stored(void **sta
                                .count = 1};
     text.spec.debounce_ms = 100;
     crowd_hello(&crowd, 5, 5);
-    uint64_t id = submit_debounced("1", 100);
+    uint64_t id = submit_debounced("1", 101);
     advance_ms(99);
     struct event e = event_submit(CLIENT, &text);
     harness_step(&crowd.h, &e);
     event_release(&e);
     harness_step(&crowd.h, &(struct event){.type = EV_TURN});
-    harness_advance(&crowd.h, 1, false);
+    harness_advance(&crowd.h, 2, false);
     harness_settle(&crowd.h);
-    assert_starts_in(99, id, '2');
+    assert_starts_in(98, id, '2');
 }
 
 static void test_prefetching_does_not_starve_a_unique_job(void **state)

@@ -1,6 +1,7 @@
 """A line of a spool file, as it is delivered."""
 import json
 import re
+from contextlib import suppress
 from typing import Any
 
 from ..._errors import MusterError
@@ -32,15 +33,14 @@ def _durations_ms(options: dict[str, Any]) -> dict[str, int]:
     return durations
 
 
-def _split_timed_options(text: bytes) -> tuple[dict[str, Any], bytes] | None:
-    """Returns the options before the args, and the rest of the line, if those options age."""
+def _split_at_args(text: bytes) -> tuple[dict[str, Any], bytes]:
+    """Returns the options before the args, and the rest of the line."""
     head = _END_OF_OPTIONS.split(text, maxsplit=1)[0]
-    options = json.loads(head + b"}")
-    if not _durations_ms(options):
-        return None
+    return json.loads(head + b"}"), text[len(head):].strip()
 
-    rest = text[len(head):].strip()
-    return options, rest
+
+def _join(options: dict[str, Any], rest: bytes) -> bytes:
+    return json.dumps(options, separators=(",", ":")).removesuffix("}").encode() + rest
 
 
 def _as_expired(options: dict[str, Any]) -> dict[str, Any]:
@@ -53,6 +53,13 @@ def _as_expired(options: dict[str, Any]) -> dict[str, Any]:
     if group:
         kept["group_key"] = group
     return kept | {"expires_in": "1ms", "delay": "1m"}
+
+
+def expired_body(body: bytes) -> bytes:
+    with suppress(ValueError):  # an edited line whose options cannot be found stays as it is
+        options, rest = _split_at_args(body)
+        return _join(_as_expired(options), rest)
+    return body
 
 
 def _aged(options: dict[str, Any], age_ms: int) -> dict[str, Any]:
@@ -82,8 +89,8 @@ class Line:
         self._aging_options: dict[str, Any] = {}  # empty if the line is sent as it is
         self._rest = b""  # what follows those options in the line
         durations = _durations_ms(job)
-        parts = _split_timed_options(text) if durations else None
-        if parts:
+        parts = _split_at_args(text) if durations else None
+        if parts and _durations_ms(parts[0]):
             self._aging_options, self._rest = parts
         if "expires_in" in durations and "expires_in" not in self._aging_options:
             raise MusterError("expires_in must come before args; make args the last key")
@@ -103,9 +110,7 @@ class Line:
         if not self._aging_options:
             return self.text.strip()
 
-        options = _aged(self._aging_options, self._age_ms())
-        head = json.dumps(options, separators=(",", ":")).removesuffix("}")
-        return head.encode() + self._rest
+        return _join(_aged(self._aging_options, self._age_ms()), self._rest)
 
     def _age_ms(self) -> int:
         return round(age_of(self._file_name) * 1000)

@@ -1,7 +1,9 @@
 """Sends spooled lines. If a request is refused as a whole, it finds the lines that are to blame."""
+from ..._option_rules import is_expiry_refusal
 from ..failure import Failure
 from ..http import Call
 from ..outbox import BYTES_MAX, Answer, send_lines
+from .line import expired_body
 
 # No firewall objects to this line, and muster web refuses it without asking a broker.
 _HARMLESS_LINE = b'{"kind":"","idempotency_key":"probe","args":null}'
@@ -17,7 +19,17 @@ def find_general_failure(answers: list[Answer]) -> Failure | None:
 
 
 def send_spooled(lines: list[bytes]) -> list[Answer]:
-    """Returns an answer for each line."""
+    """Returns an answer for each line. A job that cannot start in time is stored as expired."""
+    answers = _send_to_any_url(lines)
+    late = [index for index, answer in enumerate(answers) if is_expiry_refusal(answer)]
+    if late:
+        expired = [expired_body(lines[index]) for index in late]
+        for index, answer in zip(late, _send_to_any_url(expired)):
+            answers[index] = answer
+    return answers
+
+
+def _send_to_any_url(lines: list[bytes]) -> list[Answer]:
     call = Call(single_try=True)
     answers = _send_to_one_url(call, lines)
     while find_general_failure(answers) and call.fail_over():

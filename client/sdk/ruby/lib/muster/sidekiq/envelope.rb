@@ -37,7 +37,7 @@ module Muster
             **job_options,
             **overrides
           }
-          Submission.new(Payload.kind_of(job), args, options)
+          Submission.new(Payload.kind_of(job), args, options).tap { _1.must_run = true }
         end
 
         # A retry that becomes a new job has no failures in muster. RetrySet finds it by a mark in

@@ -23,13 +23,19 @@ module Muster
         def submit(run, submission, reason)
           options = { **submission.options, idempotency_key: "#{run.id}/retry" }
           args = Submission::Encoded.new(submission.json)
-          stored = until_certain(run) { Muster.submit(submission.kind, args, **options) }
+          stored = until_certain(run) { store(Submission.new(submission.kind, args, options)) }
           run.log("#{reason} as #{stored.id}")
         rescue Error => e
           raise unless e.code == "key_conflict" # a run that was lost has submitted it
         end
 
         private
+
+        def store(submission)
+          submission.must_run = true
+          outcome, = Muster.submit_all([submission])
+          outcome.is_a?(SubmitError) ? raise(outcome) : outcome
+        end
 
         # Once the successor may exist, giving up could make both jobs run.
         def until_certain(run, in_doubt: false)

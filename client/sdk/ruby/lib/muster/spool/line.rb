@@ -12,6 +12,27 @@ module Muster
       attr_reader :text, :reason
       attr_accessor :state
 
+      # Makes a job expire before it is due, and keeps it from merging with a live one. Its group
+      # still routes it to the broker that knows its idempotency key.
+      def self.as_expired(options)
+        group_key = options[:group_key] || options[:unique_key]
+        kept = options.except(*DROPPED_ON_EXPIRY)
+        kept.merge(group_key:, expires_in: "1ms", delay: "1m").compact
+      end
+
+      # Returns the options before the args, and the rest of the line.
+      def self.split(json)
+        head, *rest = json.partition(END_OF_OPTIONS)
+        [JSON.parse("#{head}}", symbolize_names: true), rest.join]
+      end
+
+      def self.expired_json(json)
+        options, rest = split(json)
+        JSON.generate(as_expired(options)).chop + rest
+      rescue JSON::JSONError
+        json # an edited line whose options cannot be found
+      end
+
       def initialize(text, file_name)
         @file_name = file_name
         @state = :due
@@ -73,8 +94,7 @@ module Muster
 
       # Separates the options from the rest of the line, so that `json` can rewrite only them.
       def split_at_args
-        head, *rest = text.chomp.partition(END_OF_OPTIONS)
-        options = JSON.parse("#{head}}", symbolize_names: true)
+        options, rest = Line.split(text.chomp)
         if durations(@job).key?(:expires_in) && !options.key?(:expires_in)
           raise Error, "expires_in must come before args; make args the last key"
         end
@@ -82,7 +102,7 @@ module Muster
 
         JSON.generate(aged(options)) # fails here, for this line alone, if `json` would
         @options = options
-        @rest = rest.join
+        @rest = rest
       rescue JSON::JSONError => e
         raise Error, "the job's options are not valid JSON: #{e.message}"
       end
@@ -99,20 +119,12 @@ module Muster
       def aged(options)
         age = Folder.age(@file_name)
         left = durations(options).transform_values { |seconds| seconds - age }
-        return as_expired(options) if left.key?(:expires_in) && left[:expires_in] <= 0
+        return Line.as_expired(options) if left.key?(:expires_in) && left[:expires_in] <= 0
 
         options.merge(left) do |name, _original, seconds|
           # A delay that has passed keeps 1 ms, since without one the queue's default would apply.
           Options.to_ms_text([seconds, 0.001].max, name)
         end
-      end
-
-      # Makes a job expire before it is due, and keeps it from merging with a live one. Its group
-      # still routes it to the broker that knows its idempotency key.
-      def as_expired(options)
-        group_key = options[:group_key] || options[:unique_key]
-        kept = options.except(*DROPPED_ON_EXPIRY)
-        kept.merge(group_key:, expires_in: "1ms", delay: "1m").compact
       end
     end
   end

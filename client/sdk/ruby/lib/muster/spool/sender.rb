@@ -20,8 +20,16 @@ module Muster
         @outbox = outbox
       end
 
-      # Returns an answer for each line.
+      # Returns an answer for each line. A job that cannot start in time is stored as expired.
       def call(lines)
+        Expiry.retry_refused(lines, send_to_any_url(lines)) do |late|
+          send_to_any_url(late.map { |line| Line.expired_json(line) })
+        end
+      end
+
+      private
+
+      def send_to_any_url(lines)
         answers = nil
         @http.urls.size.times do
           @failovers = @http.failovers
@@ -32,8 +40,6 @@ module Muster
         end
         answers
       end
-
-      private
 
       def send_to_one_url(lines)
         answers = post(lines)

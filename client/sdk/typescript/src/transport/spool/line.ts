@@ -60,23 +60,35 @@ function aged(options: Fields, ageMs: number): Fields {
   return result;
 }
 
+/** Returns the options before the args, and a function that makes the line with other options. */
+function splitAtArgs(text: string): [Fields, (options: Fields) => string] {
+  const end = text.search(END_OF_OPTIONS);
+  const join = (options: Fields) => JSON.stringify(options).slice(0, -1) + text.slice(end);
+  return [JSON.parse(`${text.slice(0, end)}}`) as Fields, join];
+}
+
+export function expiredJson(json: string): string {
+  try {
+    const [options, join] = splitAtArgs(json);
+    return join(asExpired(options));
+  } catch {
+    return json; // an edited line whose options cannot be found
+  }
+}
+
 /**
  * Returns a function that encodes the line for its current age, if the options before the args age.
  * The args keep their text, because encoding them would change numbers and the order of keys.
  */
 function agingEncoder(text: string, job: Fields, fileName: string): (() => string) | undefined {
-  const end = text.search(END_OF_OPTIONS);
-  const options = JSON.parse(`${text.slice(0, end)}}`) as Fields;
+  const [options, join] = splitAtArgs(text);
 
   const expires = durationsMs(job).some(({ name }) => name === "expires_in");
   if (expires && !options.expires_in)
     throw new Error("invalid: expires_in must come before args; make args the last key");
   if (!durationsMs(options).length) return undefined;
 
-  return () => {
-    const current = aged(options, ageMsOf(fileName));
-    return JSON.stringify(current).slice(0, -1) + text.slice(end);
-  };
+  return () => join(aged(options, ageMsOf(fileName)));
 }
 
 function tagsOf(prefix: string, ...names: unknown[]): string[] {

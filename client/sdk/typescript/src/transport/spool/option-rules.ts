@@ -2,7 +2,7 @@
 // proto/vectors/job_options.txt keeps these rules the same as the broker's.
 import { parseDuration } from "../../duration.js";
 import { invalidError } from "../../errors.js";
-import type { CheckedOptions } from "../../options.js";
+import { type CheckedOptions, findExpiryRefusal } from "../../options.js";
 
 type Name = keyof CheckedOptions;
 type ByOption<Value> = { [name in Name]?: Value };
@@ -150,4 +150,7 @@ export function checkOptionRules(kind: string, options: CheckedOptions): void {
     );
   if (given.debounceMax && toMs(given.debounceMax) < toMs(given.debounce))
     throw invalidError(`${kind}: debounceMax must be at least as long as debounce`);
+
+  const refusal = findExpiryRefusal(given);
+  if (refusal) throw refusal;
 }

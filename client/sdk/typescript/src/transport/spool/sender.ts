@@ -1,7 +1,9 @@
 // Sends spooled lines. If a request is refused as a whole, it finds the lines that are to blame.
+import { isExpiryRefusal } from "../../options.js";
 import { type Answer, postLines } from "../entry.js";
 import { concernsAllJobs, type Failure, isFromProxy, isRefused } from "../failure.js";
 import { Call } from "../http.js";
+import { expiredJson } from "./line.js";
 
 /** No firewall objects to this line, and `muster web` refuses it without asking a broker. */
 const HARMLESS_LINE = '{"kind":"","idempotency_key":"probe","args":null}';
@@ -15,8 +17,18 @@ export function findGeneralFailure(answers: Answer[]): Failure | undefined {
   return failuresOf(answers).find(concernsAllJobs);
 }
 
-/** Returns an answer for each line. */
+/** Returns an answer for each line. A job that cannot start in time is stored as expired. */
 export async function sendSpooled(lines: readonly string[]): Promise<Answer[]> {
+  const answers = await sendToAnyUrl(lines);
+  const isLate = answers.map((answer) => "error" in answer && isExpiryRefusal(answer.error));
+  const expired = lines.filter((_, index) => isLate[index]).map(expiredJson);
+  if (!expired.length) return answers;
+
+  const secondAnswers = await sendToAnyUrl(expired);
+  return answers.map((answer, index) => (isLate[index] && secondAnswers.shift()) || answer);
+}
+
+async function sendToAnyUrl(lines: readonly string[]): Promise<Answer[]> {
   const call = newCall();
   while (true) {
     const answers = await sendToOneUrl(call, lines);
