@@ -3,6 +3,9 @@ alerts:
   failed:
     on: job.parked
     webhook: &webhook {env: MUSTER_WEBHOOK}
+  failing:
+    on: job.failing
+    webhook: *webhook
   waiting:
     on: queue.waiting
     webhook: *webhook

@@ -6,7 +6,7 @@ pkg_check_modules(SODIUM REQUIRED IMPORTED_TARGET libsodium)
 add_library(
   muster_alerts STATIC
   files.c loop.c options.c
-  find/scan.c watch/digest.c watch/saved.c watch/watch.c
+  find/failing.c find/scan.c watch/digest.c watch/saved.c watch/watch.c
   rules/rules.c rules/secret.c
   send/command.c send/delivery.c send/message.c send/sender.c send/webhook.c)
 target_link_libraries(

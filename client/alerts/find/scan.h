@@ -4,6 +4,7 @@
 #ifndef CLIENT_ALERTS_FIND_SCAN_H
 #define CLIENT_ALERTS_FIND_SCAN_H
 
+#include "client/alerts/find/failing.h"
 #include "client/alerts/watch/watch.h"
 #include "client/lib/reply_fields.h"
 #include "client/schedules/status.h"
@@ -39,7 +40,8 @@ struct scan {
     uint8_t id_column[sizeof(uint64_t)];
     /* The member of the current batch that failed first, as far as is known. */
     uint64_t member, member_ms;
-    size_t states_searched;
+    size_t states_searched;        /* for the rule's jobs, and then for each batch's members */
+    struct replaced_jobs replaced; /* kept from scan to scan */
     /* By the hash of a batch's name: a member that matches the rule may have been parked since the
      * last scan. */
     bool newly_parked[4096];

@@ -5,6 +5,9 @@ alerts:
   failed:
     on: job.parked
     webhook: &webhook {file: /keys/webhook.url}
+  failing:
+    on: job.failing
+    webhook: *webhook
   waiting:
     on: queue.waiting
     webhook: *webhook

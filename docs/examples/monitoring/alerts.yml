@@ -55,6 +55,26 @@ groups:
         annotations:
           summary: worker {{ $labels.worker }} cannot start or keeps failing {{ $value }} kinds of jobs; muster workers says why
 
+      # Unlike increase(), these also count the first attempts of a kind whose series is new.
+      - record: kind:muster_attempts:increase13m
+        expr: muster_kind_attempts_total - muster_kind_attempts_total offset 13m >= 0 or muster_kind_attempts_total
+      - record: kind:muster_attempts:increase1d
+        expr: muster_kind_attempts_total - muster_kind_attempts_total offset 1d >= 0 or muster_kind_attempts_total
+
+      # It counts attempts, so it does not matter how the jobs end. The second part keeps it firing while the retries become rare.
+      - alert: MusterKindKeepsFailing
+        expr: >-
+          sum without (outcome) (kind:muster_attempts:increase13m{outcome="failed"}) >= 2
+          > 2 * sum without (outcome) (kind:muster_attempts:increase13m{outcome="completed"})
+          or
+          sum without (outcome) (kind:muster_attempts:increase1d{outcome="failed"}) >= 2
+          > 2 * sum without (outcome) (kind:muster_attempts:increase1d{outcome="completed"})
+          and muster_kind_jobs_failing > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: jobs of the kind {{ $labels.kind }} in queue {{ $labels.queue }} keep failing
+
       - alert: MusterHandlersFail
         expr: >-
           sum without (outcome) (rate(muster_attempts_failed_total{outcome="failed"}[1m]))

@@ -272,3 +272,45 @@ tests:
           - exp_labels: {severity: ticket, broker: bad, state: refused}
             exp_annotations:
               summary: 2 jobs from SQL were refused by bad; the reasons are in muster.inbox
+
+  # Kinds that begin to fail after 20 minutes. The series of a rare kind begin only with its first failure.
+  - interval: 1m
+    input_series:
+      - {series: 'muster_kind_attempts_total{queue="q",kind="daily",outcome="failed"}', values: "_x20 3 4 4 5 5 5 5 6x8 7x15 8x30"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="daily",outcome="completed"}', values: "_x20 0x65"}
+      - {series: 'muster_kind_jobs_failing{queue="q",kind="daily"}', values: "_x20 1x65"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="long-backoff",outcome="failed"}', values: "_x20 1x9 2x9 3x9 4x9 5x9 6x15"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="long-backoff",outcome="completed"}', values: "_x20 0x65"}
+      - {series: 'muster_kind_jobs_failing{queue="q",kind="long-backoff"}', values: "_x20 1x65"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="expires",outcome="failed"}', values: "0x20 5+5x45 230x20"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="expires",outcome="completed"}', values: "0+1000x20 20000x65"}
+      - {series: 'muster_kind_jobs_failing{queue="q",kind="expires"}', values: "0x86"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="mended",outcome="failed"}', values: "_x20 1x65"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="mended",outcome="completed"}', values: "_x20 0x29 1x35"}
+      - {series: 'muster_kind_jobs_failing{queue="q",kind="mended"}', values: "_x20 1x29 0x35"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="busy",outcome="failed"}', values: "0+3x86"}
+      - {series: 'muster_kind_attempts_total{queue="q",kind="busy",outcome="completed"}', values: "0+100x86"}
+      - {series: 'muster_kind_jobs_failing{queue="q",kind="busy"}', values: "2x86"}
+    alert_rule_test:
+      - {alertname: MusterKindKeepsFailing, eval_time: 19m}
+      - alertname: MusterKindKeepsFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: ticket, queue: q, kind: daily}
+            exp_annotations:
+              summary: jobs of the kind daily in queue q keep failing
+          - exp_labels: {severity: ticket, queue: q, kind: long-backoff}
+            exp_annotations:
+              summary: jobs of the kind long-backoff in queue q keep failing
+          - exp_labels: {severity: ticket, queue: q, kind: expires}
+            exp_annotations:
+              summary: jobs of the kind expires in queue q keep failing
+      - alertname: MusterKindKeepsFailing
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: {severity: ticket, queue: q, kind: daily}
+            exp_annotations:
+              summary: jobs of the kind daily in queue q keep failing
+          - exp_labels: {severity: ticket, queue: q, kind: long-backoff}
+            exp_annotations:
+              summary: jobs of the kind long-backoff in queue q keep failing

@@ -238,7 +238,7 @@ class Prometheus(Page):
         def get_alert_rules():
             return self.ask_prometheus("rules")["groups"][0]["rules"]
         wait_for(lambda: "MusterJobsParked" in [rule["name"] for rule in get_alert_rules()
-                                                if rule["state"] == "firing"], get_alert_rules)
+                                                if rule.get("state") == "firing"], get_alert_rules)
         self.assertEqual({rule["health"] for rule in get_alert_rules()}, {"ok"}, get_alert_rules())
         self.cluster.open_gate()
 

@@ -6,6 +6,9 @@ alerts:
 #  failed:
 #    on: job.parked
 #    slack: {file: /etc/muster/slack.url}
+#  failing:
+#    on: job.failing
+#    slack: {file: /etc/muster/slack.url}
 #  waiting:
 #    on: queue.waiting
 #    slack: {file: /etc/muster/slack.url}

@@ -1,0 +1,23 @@
+/* failing.h: decides which jobs are events of job.failing. */
+#ifndef CLIENT_ALERTS_FIND_FAILING_H
+#define CLIENT_ALERTS_FIND_FAILING_H
+
+#include "client/alerts/rules/rules.h"
+
+#define REPLACED_JOBS 1024
+
+/* The latest failed jobs that were cancelled, by the hash of their unique key or schedule. */
+struct replaced_jobs {
+    struct replaced_job {
+        uint64_t key, ended_ms;
+    } by_key[REPLACED_JOBS];
+};
+
+/* The fewest failures with which a job that will be retried can be an event of this rule. */
+uint64_t failing_least_failures(const struct rule *rule);
+/* Returns the job's latest failed attempt, or an empty slice. */
+struct slice failing_last_attempt(struct slice job);
+/* Returns when the job became an event of this rule, or 0 if it is none. */
+uint64_t failing_event_ms(const struct rule *rule, struct slice job, struct replaced_jobs *seen);
+
+#endif
