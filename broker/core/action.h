@@ -104,7 +104,7 @@ struct schedule_view {
     uint64_t through_ms, waiting_ms;
     const uint64_t *runs; /* its unfinished jobs; none with overlap allow */
     uint32_t run_count;
-    struct ledger_row last; /* judged_ms 0: none */
+    struct ledger_row last, missed; /* judged_ms 0: none */
 };
 
 struct action {

@@ -249,7 +249,7 @@ struct op {
             struct slice
                 rows; /* COL64, in the arena: from the store's inbox; empty: not from there */
             /* for a run of a schedule (count 1, JOB_SCHEDULE): both row and job, or neither */
-            const struct verdict_op *verdict;
+            struct verdict_op *verdict;
             /* for a failure handler (count 1): the job whose args it gets, at the same priority */
             struct failed_job {
                 uint64_t id, seq; /* ID 0: not a handler */
@@ -462,7 +462,7 @@ struct op {
             uint32_t run_count;
         } schedule_state;
         struct {
-            const struct verdict_op *verdict;
+            struct verdict_op *verdict;
         } verdict;
         struct {
             uint32_t schedule;
@@ -474,7 +474,9 @@ struct op {
             struct job_head *jobs;   /* out: the job that each has fired; ID 0: none, or gone */
             uint32_t count;
             bool more;
-            bool full; /* out: that queue accepts no jobs, because of its parked ones */
+            bool full;           /* out: that queue accepts no jobs, because of its parked ones */
+            bool with_forgotten; /* the reply includes the following */
+            struct forgotten_times forgotten; /* out */
         } ledger;
     };
 };
@@ -578,7 +580,7 @@ struct boot {
         struct slice name, source, definition;
         uint64_t *runs; /* IDs of its unfinished jobs */
         uint32_t run_count;
-        struct ledger_row last;         /* the latest chained row; judged_ms 0: there is none */
+        struct ledger_row last, missed; /* as in struct schedule_state */
         const struct schedule_def *def; /* the parsed definition, added by whoever can parse it */
     } * schedules;
     uint32_t schedule_count;

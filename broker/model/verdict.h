@@ -15,6 +15,13 @@ struct ledger_row {
     uint8_t reason;    /* enum fire_reason */
 };
 
+/* The nominal times that may have run although the ledger has no row for them, in Unix ms, both
+ * included. The ledger knows about all other times. */
+struct forgotten_times {
+    uint64_t from_ms;    /* when the schedule was created; 0: unknown */
+    uint64_t through_ms; /* 0: nothing is forgotten */
+};
+
 /* A ledger row to be written, and the schedule's state after it. The store has the last word. The
  * operation's result is MUSTER_EINUSE if the nominal time has a row that may not be replaced; a
  * chained verdict then still advances through_ms. It is MUSTER_ESTATE, with nothing done, if
@@ -29,8 +36,15 @@ struct verdict_op {
     uint64_t waiting_ms; /* the nominal time that waits after this; 0: none */
     uint64_t *runs;      /* IDs of the runs that may be alive after this, with the new one */
     uint32_t run_count;
-    void *owner; /* for the core's own use */
+    struct ledger_row missed; /* out, if the row was written: as in the schedule's state */
+    void *owner;              /* for the core's own use */
 };
+
+/* Whether the row is a single time that was missed although `catch_up` did not ask for that. */
+static inline bool ledger_row_is_unwanted_miss(const struct ledger_row *row)
+{
+    return row->verdict == VERDICT_MISSED && row->reason != REASON_SUPERSEDED && !row->count;
+}
 
 /* Whether a run that finds its queue at max_waiting is recorded as missed. A run that a person has
  * asked for is refused instead. */

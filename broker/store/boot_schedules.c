@@ -58,7 +58,8 @@ static int read_one(struct store *s, struct page *page, const struct cursor *c,
                                  .name = page_copy(page, r.name),
                                  .source = page_copy(page, r.source),
                                  .definition = page_copy(page, r.definition),
-                                 .last = state.last};
+                                 .last = state.last,
+                                 .missed = state.missed};
     error = still_waits(s, number, &to->waiting_ms);
     return error ? error : copy_runs(s, page, state.runs, to);
 }

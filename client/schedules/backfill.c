@@ -146,7 +146,6 @@ static struct msg make_fire_request(struct backfill_run *run)
 static void begin_reading_ledger(struct backfill_run *run, uint64_t first_ms, uint64_t last_ms)
 {
     run->paging = true;
-    run->pages = 0;
     run->from_ms = first_ms;
     run->before_ms = last_ms + 1;
 }
@@ -154,15 +153,20 @@ static void begin_reading_ledger(struct backfill_run *run, uint64_t first_ms, ui
 bool backfill_next_request(struct backfill_run *run, struct msg *ret)
 {
     struct backfill *b = &run->work;
-    if (!run->paging && !backfill_refill_pending_times(b))
-        return false;
-    if (!run->paging && run->dry_run) {
+    if (!run->paging && !b->count) {
+        if (!backfill_refill_pending_times(b))
+            return false;
         memset(run->was, 0, sizeof run->was);
+        run->checking = true;
         begin_reading_ledger(run, (uint64_t)b->open[0].utc * SECOND_MS,
                              (uint64_t)b->open[b->count - 1].utc * SECOND_MS);
     }
-    *ret = run->paging ? ledger_make_request(run->name, run->from_ms, run->before_ms, LEDGER_PAGE)
-                       : make_fire_request(run);
+    if (!run->paging) {
+        *ret = make_fire_request(run);
+        return true;
+    }
+    *ret = ledger_make_request(run->name, run->from_ms, run->before_ms, LEDGER_PAGE);
+    ret->ledger.with_forgotten = 1;
     return true;
 }
 
@@ -188,36 +192,51 @@ static void record_existing_verdict(struct backfill_run *run, struct slice row)
         (void)snprintf(run->was[at], sizeof run->was[at], "%.*s", SLICE_FMT(verdict));
 }
 
-static void report_times_that_would_fire(struct backfill_run *run)
+/* Closes the open times that have run or may have run, according to the ledger's last page. The
+ * broker refuses only times that still have a row, and each run that it starts may delete some. */
+static void keep_times_that_never_ran(struct backfill_run *run, struct slice page)
 {
-    for (uint32_t i = 0; i < run->work.count; i++) {
+    struct backfill *b = &run->work;
+    uint64_t from_ms = field_number(page, "forgotten_from");
+    uint64_t through_ms = field_number(page, "forgotten_through");
+    uint32_t left = 0;
+    if (through_ms >= run->remembered_ms)
+        run->remembered_ms = (through_ms / SECOND_MS + 1) * SECOND_MS;
+    for (uint32_t i = 0; i < b->count; i++) {
         const char *was = run->was[i];
+        uint64_t ms = (uint64_t)b->open[i].utc * SECOND_MS;
         if (*was && strcmp(was, fire_verdict_name(VERDICT_MISSED)) != 0) {
-            run->judged++;
-        } else {
-            run->on_time(run->user, &run->work.open[i], was);
+            b->verdicts[VERDICT_KNOWN]++;
+        } else if (ms >= from_ms && ms <= through_ms && !run->include_forgotten) {
+            run->forgotten++;
+        } else if (run->dry_run) {
+            run->on_time(run->user, &b->open[i], was);
             run->would_fire++;
+        } else {
+            b->open[left++] = b->open[i];
         }
     }
-    run->work.count = 0;
+    b->count = left;
 }
 
-static int on_ledger_page(struct backfill_run *run, struct slice body, bool more)
+static int on_ledger_page(struct backfill_run *run, struct slice page, bool more)
 {
     struct field_list rows;
-    if (ledger_page_read(body, &run->before_ms, &rows))
+    if (ledger_page_read(field_value(page, "rows"), &run->before_ms, &rows))
         return MUSTER_EPROTO;
-    run->paging = more && rows.count && ++run->pages != run->pages_max;
+    run->paging = more && rows.count;
     for (struct slice row; field_list_next(&rows, &row);) {
-        if (run->dry_run)
+        if (run->checking)
             record_existing_verdict(run, row);
         else
             recover_lost_verdict_from_row(&run->work, row, run->begun_ms);
     }
-    if (!run->paging && run->dry_run)
-        report_times_that_would_fire(run);
-    else if (!run->paging)
-        backfill_count_unsure_as_known(&run->work);
+    if (run->paging)
+        return 0;
+    if (run->checking)
+        keep_times_that_never_ran(run, page);
+    run->checking = false;
+    backfill_count_unsure_as_known(&run->work);
     return 0;
 }
 

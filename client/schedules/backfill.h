@@ -1,5 +1,5 @@
-/* backfill.h: runs a schedule for the nominal times of a past period. It builds FIRE requests until
- * each time has a verdict, and reads the ledger where a verdict is unclear. The caller does all
+/* backfill.h: runs a schedule for the nominal times of a past period. It reads the ledger to find
+ * the times that never ran, and builds FIRE requests until each has a verdict. The caller does all
  * I/O. */
 #ifndef CLIENT_SCHEDULES_BACKFILL_H
 #define CLIENT_SCHEDULES_BACKFILL_H
@@ -53,8 +53,7 @@ uint32_t backfill_find_time_index(const struct backfill *b, uint64_t nominal_ms)
 
 /* ---- asking the broker ---- */
 
-/* Returns the time, in Unix ms, from which on the ledger still has the schedule's verdicts. A
- * backfill of earlier times may repeat runs. */
+/* Returns the time, in Unix ms, from which on the ledger keeps the schedule's verdicts. */
 uint64_t backfill_ledger_retention_start_ms(const struct schedule_status *status);
 /* Parses the overlap policy of a backfill; returns 0 or MUSTER_EINVAL. It refuses cancel_old, since
  * each run would cancel the previous one. */
@@ -62,30 +61,30 @@ int backfill_parse_overlap(const char *name, enum overlap *ret);
 #define BACKFILL_OVERLAPS "skip, queue_one or allow"
 
 /* A whole backfill. The caller sends what backfill_next_request() returns and passes each reply to
- * backfill_on_reply(). Unless `paging` is set then, `step` says whether to wait or to read the
- * schedule again. */
+ * backfill_on_reply(). After a FIRE, `step` says whether to wait or to read the schedule again. */
 struct backfill_run {
     /* Set by the caller. */
     const char *name; /* the schedule's name; borrowed */
     enum overlap overlap;
     bool dry_run;
+    bool include_forgotten; /* also run times that may have run, though the ledger lacks them */
     /* In a dry run, this callback gets each time that would run, with its verdict in the ledger, or
      * "" if there is none. */
     void (*on_time)(void *user, const struct occurrence *o, const char *was);
     void *user;
-    unsigned pages_max; /* ledger pages to read for one set of open times; 0: no limit */
 
     struct backfill work;
-    uint64_t revision, epoch;    /* of the schedule when it was last read */
-    uint64_t begun_ms;           /* on the broker's clock */
-    uint64_t remembered_ms;      /* the ledger may lack verdicts on earlier times */
-    struct backfill_step step;   /* the result of the last FIRE */
-    uint64_t would_fire, judged; /* counts of a dry run */
+    uint64_t revision, epoch;  /* of the schedule when it was last read */
+    uint64_t begun_ms;         /* on the broker's clock */
+    uint64_t remembered_ms;    /* the ledger may lack verdicts on earlier times */
+    struct backfill_step step; /* the result of the last FIRE */
+    uint64_t would_fire;       /* in a dry run */
+    uint64_t forgotten;        /* times that were left out because they may have run */
 
     bool paging; /* the ledger's rows in [from_ms, before_ms) are being read */
     uint64_t from_ms, before_ms;
-    unsigned pages;
-    char was[FIRE_MAX][16]; /* dry run: the ledger's verdict on each open time */
+    bool checking;          /* that reading decides which of the open times may run */
+    char was[FIRE_MAX][16]; /* the ledger's verdict on each open time */
     uint8_t revisions[8 * FIRE_MAX], nominals_ms[8 * FIRE_MAX]; /* the columns of a FIRE */
 };
 

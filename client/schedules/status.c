@@ -152,14 +152,15 @@ json_t *schedule_json(const struct schedule_status *status, unsigned count)
 {
     struct slice state = status->raw;
     bool has_runs = field_entries_of(field_value(state, "runs")).left.data;
-    return json_pack("{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
+    return json_pack("{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
                      schedule_field_json(state, "name"), "source",
                      schedule_field_json(state, "source"), "paused", status->stored.paused, "state",
                      schedule_state_name(status), "through", time_json(status->stored.through_ms),
                      "owed_since", time_json(schedule_first_overdue_ms(status)), "waiting",
                      schedule_time_field_json(state, "waiting"), "runs",
                      has_runs ? schedule_field_json(state, "runs") : json_null(), "last",
-                     verdict_json(field_value(state, "last")), "next",
+                     verdict_json(field_value(state, "last")), "missed",
+                     verdict_json(field_value(state, "missed")), "next",
                      next_times_json(status, count), "entry",
                      status->readable ? entry_view(&status->definition) : json_null(), "error",
                      status->planned ? NULL : status->why);

@@ -139,7 +139,7 @@ SCHEDULES 36 1:name:STR 2:epoch:NUM 3:after:NUM 4:limit:NUM 5:hold_ms:NUM
 SCHEDULE_ACT 37 1:action:NUM 2:names:STRS 3:source:STR
 FIRE 38 1:epoch:NUM 2:count:NUM 3:revisions:COL64 4:previous_ms:COL64 5:nominals_ms:COL64
     6:asks:COL8 7:firsts_ms:COL64 8:counts:COL32 9:mode:NUM 10:overlap:NUM
-LEDGER 39 1:name:STR 2:before_ms:NUM 3:from_ms:NUM 4:limit:NUM
+LEDGER 39 1:name:STR 2:before_ms:NUM 3:from_ms:NUM 4:limit:NUM 5:with_forgotten:NUM
 EVENTS 40 1:epoch:NUM 2:turn:NUM 3:previous:NUM 4:count:NUM 5:elided:NUM 6:items:BIN
 BEAT 41 1:epoch:NUM 2:turn:NUM 3:topics:STRS 4:turns:COL64 5:forgotten:NUM
 SYNC 42 1:epoch:NUM 2:turn:NUM

@@ -58,9 +58,9 @@ struct own_job {
     struct job_spec *spec; /* submit_own() takes over the reference */
     struct slice args;     /* in the blob, or static */
     struct blob *blob;
-    const struct verdict_op *verdict; /* for a run, in memory of the open batch */
-    const struct job_head *failed;    /* for a handler, instead of args and verdict */
-    struct slice group;               /* may be empty; in memory of the open batch */
+    struct verdict_op *verdict;    /* for a run, in memory of the open batch */
+    const struct job_head *failed; /* for a handler, instead of args and verdict */
+    struct slice group;            /* may be empty; in memory of the open batch */
 };
 void submit_own(struct core *core, const struct own_job *job);
 /* Sends DONE to the client session that asked to be notified of the job's end. */

@@ -43,7 +43,8 @@ static bool show(struct core *core, const struct schedule *s, uint64_t after,
                                   .waiting_ms = s->waiting_ms,
                                   .runs = runs,
                                   .run_count = s->run_count,
-                                  .last = s->last};
+                                  .last = s->last,
+                                  .missed = s->missed};
     if (!runs || (!s->deleted && batch_hold(b, s->blob) != 0)) {
         core_fail(core, "out of memory for an answer");
         return false;

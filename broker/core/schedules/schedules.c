@@ -421,6 +421,7 @@ static void boot_one(struct core *core, const struct boot_schedule *from)
     s->through_ms = s->kept_ms = from->through_ms;
     s->waiting_ms = from->waiting_ms;
     s->last = from->last;
+    s->missed = from->missed;
     s->may_expire =
         s->def.asked.expires_in_ms || s->def.asked.spec.total_timeout_ms || defaults_exist(core);
     for (uint32_t i = 0; i < from->run_count; i++)

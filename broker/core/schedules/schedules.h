@@ -42,8 +42,9 @@ struct schedule {
     uint32_t unstored;   /* runs, and times that wait, which are being stored */
     struct list notes;   /* verdicts of the chain that are being stored, oldest first */
     struct ledger_row last;
-    uint64_t trigger_ms; /* nominal time of the last run by hand */
-    uint64_t batch;      /* the last batch that changed it */
+    struct ledger_row missed; /* the latest unwanted miss that no backfill has replaced */
+    uint64_t trigger_ms;      /* nominal time of the last run by hand */
+    uint64_t batch;           /* the last batch that changed it */
 
     /* runs, as far as overlap needs them */
     uint64_t *runs; /* ids; also in core->schedule_runs */
@@ -96,6 +97,13 @@ uint64_t schedules_deadline(const struct core *core);
 static inline uint64_t schedule_certain_ms(const struct schedule *s)
 {
     return s->kept_ms > s->owed_ms ? s->kept_ms : s->owed_ms;
+}
+/* Updates the rows that are reported with the schedule, after the store has written a verdict. */
+static inline void schedule_note_stored_row(struct schedule *s, const struct verdict_op *v)
+{
+    if (v->chained || s->last.nominal_ms == v->row.nominal_ms)
+        s->last = v->row;
+    s->missed = v->missed;
 }
 /* Stores whether it is paused and what is not owed. Its runs stay as they are, unless they are
  * added to the operation. */

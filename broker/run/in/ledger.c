@@ -11,7 +11,11 @@ static void reply_to_ledger(struct broker *b, const struct action *a)
     for (uint32_t i = 0; i < read->ledger.count; i++)
         states[i] = read->ledger.jobs[i].id ? core_job_state(b->core, &read->ledger.jobs[i]) : NULL;
     buf_reset(&b->body);
-    reply_ledger(&b->body, read->ledger.rows, states, read->ledger.count);
+    if (read->ledger.with_forgotten)
+        reply_ledger_with_forgotten(&b->body, read->ledger.rows, states, read->ledger.count,
+                                    read->ledger.forgotten);
+    else
+        reply_ledger(&b->body, read->ledger.rows, states, read->ledger.count);
     apply_body(b, a->route, a->request, &msg);
 }
 
@@ -27,5 +31,6 @@ int translate_ledger(struct translation *r)
     read->ledger.before_ms = MSG_OR(ledger, m, before_ms, UINT64_MAX);
     read->ledger.from_ms = m->from_ms;
     read->ledger.limit = limit;
+    read->ledger.with_forgotten = m->with_forgotten;
     return 0;
 }

@@ -24,9 +24,9 @@ static void put_verdict(struct map_writer *map, const struct ledger_row *row)
     put_id(put_key(map, "job"), row->job);
 }
 
-static void put_last(struct map_writer *map, const struct ledger_row *row)
+static void put_row_or_nil(struct map_writer *map, const char *key, const struct ledger_row *row)
 {
-    struct buf *out = put_key(map, "last");
+    struct buf *out = put_key(map, key);
     if (row->judged_ms == 0) {
         wire_nil(out);
         return;
@@ -56,7 +56,8 @@ static void put_schedule(struct buf *out, const struct schedule_view *view)
         put_number(&map, "through", view->through_ms);
         put_nonzero(&map, "waiting", view->waiting_ms);
         put_runs(&map, view);
-        put_last(&map, &view->last);
+        put_row_or_nil(&map, "last", &view->last);
+        put_row_or_nil(&map, "missed", &view->missed);
         wire_bin(put_key(&map, "definition"), view->definition);
     }
     wire_map_end(&map);
@@ -123,4 +124,15 @@ void reply_ledger(struct buf *out, const struct ledger_row *rows, const char *co
         put_nonzero(&map, "count", rows[i].count);
         wire_map_end(&map);
     }
+}
+
+void reply_ledger_with_forgotten(struct buf *out, const struct ledger_row *rows,
+                                 const char *const *job_states, uint32_t count,
+                                 struct forgotten_times forgotten)
+{
+    struct map_writer map = wire_map_begin(out);
+    put_number(&map, "forgotten_from", forgotten.from_ms);
+    put_number(&map, "forgotten_through", forgotten.through_ms);
+    reply_ledger(put_key(&map, "rows"), rows, job_states, count);
+    wire_map_end(&map);
 }

@@ -32,5 +32,9 @@ void reply_fire(struct buf *out, uint64_t now_ms, const struct fire_answers *ans
 /* [{nominal, judged, verdict, reason, job, first, count}] */
 void reply_ledger(struct buf *out, const struct ledger_row *rows, const char *const *job_states,
                   uint32_t count);
+/* {forgotten_from, forgotten_through, rows} */
+void reply_ledger_with_forgotten(struct buf *out, const struct ledger_row *rows,
+                                 const char *const *job_states, uint32_t count,
+                                 struct forgotten_times forgotten);
 
 #endif

@@ -5,8 +5,9 @@
  * restarts. */
 #include "broker/store/inner.h"
 
-#define TRIM_ROWS  4    /* per verdict, which adds one */
-#define SWEEP_ROWS 1000 /* per transaction; takes a millisecond or two */
+#define TRIM_ROWS   4     /* per verdict, which adds one */
+#define SWEEP_ROWS  1000  /* per transaction; takes a millisecond or two */
+#define SEARCH_ROWS 10000 /* to find the previous miss, once the latest has been backfilled */
 
 static bool of_schedule(const struct cursor *c, uint32_t schedule)
 {
@@ -46,21 +47,29 @@ int ledger_put(struct store *s, uint32_t schedule, const struct ledger_row *row)
     return row_put(s, &e, TABLE_LEDGER, key_ledger(&k, schedule, row->nominal_ms), PUT_SET);
 }
 
-/* Deletes the oldest rows that were judged before `keep_ms`, at most *left of them, and stops at
- * the one that is waiting. MUSTER_ENOTFOUND: there are no more rows. */
+/* Whether a backfill leaves this row's time alone. Other rows can go without being missed. */
+static bool stops_backfill(const struct ledger_row *row)
+{
+    return row->verdict != VERDICT_MISSED && row->nominal_ms % 1000 == 0;
+}
+
+/* Deletes the oldest rows since the schedule's creation that were judged before `keep_ms`, at most
+ * *left of them, and stops at the one that is waiting. MUSTER_ENOTFOUND: there are no more rows. */
 static int drop_front(struct store *s, struct cursor *c, uint32_t schedule, uint64_t keep_ms,
-                      uint64_t waiting_ms, uint32_t *left)
+                      struct schedule_state *state, uint32_t *left)
 {
     for (; *left > 0; --*left) {
         struct key from, at = {0};
         struct ledger_row row;
-        int error = cursor_seek(c, key_ledger(&from, schedule, 0));
+        int error = cursor_seek(c, key_ledger(&from, schedule, state->forgotten.from_ms));
         if (!error && !of_schedule(c, schedule))
             error = MUSTER_ENOTFOUND;
         if (!error && keep_ms != UINT64_MAX) {
             error = read_at(s, c, &row);
-            if (!error && (row.judged_ms >= keep_ms || row.nominal_ms == waiting_ms))
+            if (!error && (row.judged_ms >= keep_ms || row.nominal_ms == state->waiting_ms))
                 return 0;
+            if (!error && stops_backfill(&row) && row.nominal_ms > state->forgotten.through_ms)
+                state->forgotten.through_ms = row.nominal_ms;
         }
         if (error)
             return error;
@@ -72,7 +81,7 @@ static int drop_front(struct store *s, struct cursor *c, uint32_t schedule, uint
     return 0;
 }
 
-int ledger_trim(struct store *s, uint32_t schedule, uint64_t keep_ms, uint64_t waiting_ms)
+int ledger_trim(struct store *s, uint32_t schedule, uint64_t keep_ms, struct schedule_state *state)
 {
     struct cursor c;
     uint32_t left = TRIM_ROWS;
@@ -80,8 +89,59 @@ int ledger_trim(struct store *s, uint32_t schedule, uint64_t keep_ms, uint64_t w
         return 0;
     int error = cursor_open(&c, s->engine, TABLE_LEDGER);
     if (!error)
-        error = drop_front(s, &c, schedule, keep_ms, waiting_ms, &left);
+        error = drop_front(s, &c, schedule, keep_ms, state, &left);
     cursor_close(&c);
+    return !error || error == MUSTER_ENOTFOUND ? 0 : store_failed(s, error);
+}
+
+/* Rows are trimmed from the front, so the ledger is complete from its first row on, unless a
+ * backfill has put that row there. Without any other row, *ret becomes the time of the last
+ * backfill, if that is later. */
+static int estimate_forgotten(struct store *s, struct cursor *c, uint32_t schedule, uint64_t *ret)
+{
+    struct key k;
+    int error = cursor_seek(c, key_ledger(&k, schedule, 0));
+    for (; !error && of_schedule(c, schedule); error = cursor_next(c)) {
+        struct ledger_row row = {0};
+        error = read_at(s, c, &row);
+        if (error)
+            return error;
+        if (row.reason != REASON_BACKFILL) {
+            *ret = row.nominal_ms - 1;
+            return 0;
+        }
+        if (row.judged_ms > *ret)
+            *ret = row.judged_ms;
+    }
+    return error;
+}
+
+int ledger_complete_state(struct store *s, uint32_t schedule, struct schedule_state *state)
+{
+    struct cursor c;
+    uint64_t through_ms = state->through_ms, kept_ms = s->now_ms - LEDGER_BEYOND_WINDOW_MS;
+    if (state->forgotten.from_ms || state->forgotten.through_ms)
+        return 0;
+    int error = cursor_open(&c, s->engine, TABLE_LEDGER);
+    error = error ? error : estimate_forgotten(s, &c, schedule, &through_ms);
+    cursor_close(&c);
+    state->forgotten.through_ms = through_ms < kept_ms ? through_ms : kept_ms;
+    return !error || error == MUSTER_ENOTFOUND ? 0 : store_failed(s, error);
+}
+
+int ledger_find_miss(struct store *s, uint32_t schedule, uint64_t before_ms, struct ledger_row *ret)
+{
+    struct cursor c;
+    struct ledger_row row = {.nominal_ms = before_ms};
+    int error = cursor_open(&c, s->engine, TABLE_LEDGER);
+    for (uint32_t i = 0; !error && i < SEARCH_ROWS && !ledger_row_is_unwanted_miss(&row); i++) {
+        struct key k;
+        error = cursor_before(&c, key_ledger(&k, schedule, row.nominal_ms));
+        if (!error)
+            error = of_schedule(&c, schedule) ? read_at(s, &c, &row) : MUSTER_ENOTFOUND;
+    }
+    cursor_close(&c);
+    *ret = ledger_row_is_unwanted_miss(&row) ? row : (struct ledger_row){0};
     return !error || error == MUSTER_ENOTFOUND ? 0 : store_failed(s, error);
 }
 
@@ -108,7 +168,7 @@ static int sweep_all(struct store *s, struct cursor *c)
         int error = first_gone(s, &schedule);
         if (error)
             return error;
-        error = drop_front(s, c, schedule, UINT64_MAX, 0, &left);
+        error = drop_front(s, c, schedule, UINT64_MAX, &(struct schedule_state){0}, &left);
         if (error == MUSTER_ENOTFOUND) { /* its ledger is empty: continue with the next one */
             error = row_drop(s, TABLE_SCHEDULE_GONE, key_u32(&k, schedule));
             left -= left > 0;
@@ -185,13 +245,16 @@ static int read_ledger(struct store *s, struct op *op, struct page *page)
     uint32_t limit = op->ledger.limit < LEDGER_PAGE ? op->ledger.limit : LEDGER_PAGE;
     op->ledger.count = 0;
     op->ledger.more = false;
+    op->ledger.forgotten = (struct forgotten_times){.through_ms = UINT64_MAX};
     op->ledger.rows = page_alloc(page, (limit + 1) * sizeof(*op->ledger.rows));
     op->ledger.jobs = page_alloc(page, (limit + 1) * sizeof(*op->ledger.jobs));
     if (!op->ledger.rows || !op->ledger.jobs)
         return store_nomem(s);
     int error = schedule_state_get(s, op->ledger.schedule, &state);
+    error = error ? error : ledger_complete_state(s, op->ledger.schedule, &state);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
+    op->ledger.forgotten = state.forgotten;
     error = cursor_open(&c, s->engine, TABLE_LEDGER);
     error = error ? store_failed(s, error) : read_back(s, op, &c);
     cursor_close(&c);

@@ -53,7 +53,7 @@ static int put_schedule(struct store *s, const struct op *op)
         error = row_get(s, TABLE_SCHEDULE_GONE, key_u32(&k, number), &d);
         if (!error)
             return store_misuse(s, "a schedule has a number that was another's", number);
-        state = (struct schedule_state){0};
+        state = (struct schedule_state){.forgotten.from_ms = s->now_ms};
         if (error == MUSTER_ENOTFOUND)
             error = put_state(s, number, &state);
     }
@@ -164,10 +164,22 @@ static int pass_by(struct store *s, const struct verdict_op *v, struct schedule_
     return put_state(s, v->schedule, state);
 }
 
-static int put_verdict(struct store *s, const struct verdict_op *v, const struct ledger_row *row,
+static int update_missed(struct store *s, uint32_t number, const struct ledger_row *row,
+                         struct ledger_row *missed)
+{
+    if (ledger_row_is_unwanted_miss(row) && row->nominal_ms >= missed->nominal_ms)
+        *missed = *row;
+    else if (missed->judged_ms && row->nominal_ms == missed->nominal_ms)
+        return ledger_find_miss(s, number, row->nominal_ms, missed);
+    return 0;
+}
+
+static int put_verdict(struct store *s, struct verdict_op *v, const struct ledger_row *row,
                        struct schedule_state *state)
 {
-    int error = ledger_put(s, v->schedule, row);
+    int error = ledger_complete_state(s, v->schedule, state);
+    error = error ? error : ledger_put(s, v->schedule, row);
+    error = error ? error : update_missed(s, v->schedule, row, &state->missed);
     if (error)
         return error;
     if (v->chained)
@@ -175,13 +187,13 @@ static int put_verdict(struct store *s, const struct verdict_op *v, const struct
     if (v->chained || (state->last.judged_ms && state->last.nominal_ms == row->nominal_ms))
         state->last = *row;
     state->waiting_ms = v->waiting_ms;
-    error = take_runs(s, v->runs, v->run_count, state);
-    if (!error)
-        error = put_state(s, v->schedule, state);
-    return error ? error : ledger_trim(s, v->schedule, v->keep_ms, v->waiting_ms);
+    v->missed = state->missed;
+    error = ledger_trim(s, v->schedule, v->keep_ms, state);
+    error = error ? error : take_runs(s, v->runs, v->run_count, state);
+    return error ? error : put_state(s, v->schedule, state);
 }
 
-int verdict_carry_out(struct store *s, const struct verdict_op *v, int *ret_result)
+int verdict_carry_out(struct store *s, struct verdict_op *v, int *ret_result)
 {
     struct schedule_state state;
     struct ledger_row found;
@@ -210,13 +222,14 @@ int verdict_carry_out(struct store *s, const struct verdict_op *v, int *ret_resu
     return put_verdict(s, v, &row, &state);
 }
 
-int verdict_queue_full(struct store *s, const struct verdict_op *fired, int *ret_result)
+int verdict_queue_full(struct store *s, struct verdict_op *fired, int *ret_result)
 {
     struct verdict_op v = *fired;
     *ret_result = 0;
     v.run_count -= v.run_count && v.runs[v.run_count - 1] == v.row.job;
     ledger_row_set_queue_full(&v.row);
     int error = full_queue_counts_as_missed(&v) ? verdict_carry_out(s, &v, ret_result) : 0;
+    fired->missed = v.missed;
     if (!*ret_result)
         *ret_result = MUSTER_EQUEUE_FULL;
     return error;

@@ -18,7 +18,7 @@
 struct backfill_values {
     struct option_number from, to;
     const char *overlap;
-    bool dry_run;
+    bool dry_run, include_forgotten;
 };
 
 static const struct option_row rows[] = {
@@ -31,6 +31,9 @@ static const struct option_row rows[] = {
      offsetof(struct backfill_values, overlap), 0, 0},
     {"dry-run", OPTION_FLAG, NULL, "show what would run, without running it",
      offsetof(struct backfill_values, dry_run), 0, 0},
+    {"include-forgotten", OPTION_FLAG, NULL,
+     "also run times that the history no longer covers, even if they have run",
+     offsetof(struct backfill_values, include_forgotten), 0, 0},
     {0},
 };
 
@@ -150,7 +153,7 @@ static int fire_all(struct filling *f)
                    f->to_ms > f->from_ms ? (f->to_ms - f->from_ms) / 1000 : 0, clock_ms());
     while (!status && backfill_next_request(&f->run, &m)) {
         status = exchange(f, &m);
-        if (!status && !f->run.paging)
+        if (!status && m.type == MSG_FIRE)
             status = take_answer(f);
     }
     backfill_count_unsure_as_known(&f->run.work);
@@ -167,9 +170,9 @@ static void tell_fired(const struct filling *f)
     if (f->cli->json) {
         printf("{\"name\":\"%s\",\"from\":\"%s\",\"to\":\"%s\",\"fired\":%" PRIu64
                ",\"known\":%" PRIu64 ",\"skipped\":%" PRIu64 ",\"waiting\":%" PRIu64
-               ",\"early\":%" PRIu64 "}\n",
+               ",\"early\":%" PRIu64 ",\"forgotten\":%" PRIu64 "}\n",
                f->run.name, from, to, n[VERDICT_FIRED], n[VERDICT_KNOWN], n[VERDICT_SKIPPED],
-               n[VERDICT_WAITING], n[VERDICT_EARLY]);
+               n[VERDICT_WAITING], n[VERDICT_EARLY], f->run.forgotten);
         return;
     }
     printf("%s: %" PRIu64 " fired, %" PRIu64 " already decided, %" PRIu64 " skipped", f->run.name,
@@ -207,12 +210,13 @@ static int dry_run(struct filling *f)
         printf("{\"name\":\"%s\",\"times\":", f->run.name);
     while (!status && backfill_next_request(&f->run, &m))
         status = exchange(f, &m);
+    uint64_t judged = f->run.work.verdicts[VERDICT_KNOWN];
     if (f->cli->json)
-        printf("%s],\"would_fire\":%" PRIu64 ",\"judged\":%" PRIu64 "}\n",
-               f->run.would_fire ? "" : "[", f->run.would_fire, f->run.judged);
+        printf("%s],\"would_fire\":%" PRIu64 ",\"judged\":%" PRIu64 ",\"forgotten\":%" PRIu64 "}\n",
+               f->run.would_fire ? "" : "[", f->run.would_fire, judged, f->run.forgotten);
     else if (!status)
         printf("%s: %" PRIu64 " would be fired, %" PRIu64 " already decided\n", f->run.name,
-               f->run.would_fire, f->run.judged);
+               f->run.would_fire, judged);
     return status;
 }
 
@@ -227,10 +231,18 @@ static void tell_bounds(const struct filling *f, uint64_t to_ms)
                       text);
     else if (to_ms > f->to_ms && to_ms != UINT64_MAX)
         cli_note(f->cli, "backfilling only up to the broker's current time, %s", text);
+}
+
+static void tell_forgotten(const struct filling *f)
+{
+    char text[TIME_TEXT_BYTES];
     time_format(f->run.remembered_ms, text);
-    if (f->from_ms < f->run.remembered_ms && !f->cli->json)
+    if (f->run.forgotten && !f->cli->json)
         (void)fprintf(stderr,
-                      "muster: the history begins at %.19sZ; earlier runs may be repeated\n", text);
+                      "muster: %s: left out %" PRIu64 " run%s before %.19sZ that the history no "
+                      "longer covers and that may have started already; add --include-forgotten "
+                      "to start such runs anyway\n",
+                      f->run.name, f->run.forgotten, f->run.forgotten == 1 ? "" : "s", text);
 }
 
 static int run_with(struct filling *f, const struct backfill_values *v)
@@ -240,11 +252,11 @@ static int run_with(struct filling *f, const struct backfill_values *v)
     if (status)
         return status;
     tell_bounds(f, v->to.given ? v->to.value : UINT64_MAX);
-    if (v->dry_run)
-        return dry_run(f);
-    status = fire_all(f);
-    tell_fired(f);
-    if (status)
+    status = v->dry_run ? dry_run(f) : fire_all(f);
+    if (!v->dry_run)
+        tell_fired(f);
+    tell_forgotten(f);
+    if (status && !v->dry_run)
         cli_note(f->cli, "rerun the command to backfill the rest");
     return status;
 }
@@ -258,6 +270,7 @@ static int run(struct cli *cli, const void *values, char **args, int count)
                         .run = {.name = args[0],
                                 .overlap = OVERLAP_ALLOW,
                                 .dry_run = v->dry_run,
+                                .include_forgotten = v->include_forgotten,
                                 .on_time = tell_time,
                                 .user = &f}};
     int status = schedules_check_names(cli, COMMAND, args, count);
@@ -292,6 +305,7 @@ const struct cli_command cmd_schedule_backfill = {
         "Starts the runs in this period that were missed or never processed. Both --from and\n"
         "--to are inclusive. Runs that the history shows as started or skipped are left out, so\n"
         "it is safe to repeat the command. The history covers the schedule's catch_up_window\n"
-        "plus one day. You can also backfill a paused schedule. Use --dry-run to see what would\n"
-        "run.",
+        "plus one day. Older times that may have run are left out too, unless you pass\n"
+        "--include-forgotten. You can also backfill a paused schedule. Use --dry-run to see what\n"
+        "would run.",
 };

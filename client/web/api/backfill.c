@@ -44,22 +44,23 @@ static void answer_result(struct request *r)
 {
     struct backfill_call *f = r->state;
     const uint64_t *n = f->run.work.verdicts;
+    json_int_t forgotten = (json_int_t)f->run.forgotten;
     json_t *next = utc_string_or_null_json(f->next);
     json_t *since = utc_string_or_null_json((int64_t)(f->run.remembered_ms / 1000));
     if (!f->run.dry_run)
         calendar_mark_schedule_stale(r->web, r->name);
     if (f->run.dry_run)
-        answer_json(r,
-                    json_pack("{s:s, s:O, s:I, s:I, s:o, s:o}", "name", r->name, "times", f->times,
-                              "would_fire", (json_int_t)json_array_size(f->times), "judged",
-                              (json_int_t)f->run.judged, "known_since", since, "next", next));
+        answer_json(r, json_pack("{s:s, s:O, s:I, s:I, s:I, s:o, s:o}", "name", r->name, "times",
+                                 f->times, "would_fire", (json_int_t)json_array_size(f->times),
+                                 "judged", (json_int_t)n[VERDICT_KNOWN], "forgotten", forgotten,
+                                 "known_since", since, "next", next));
     else
-        answer_json(r,
-                    json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "name", r->name, "fired",
-                              (json_int_t)n[VERDICT_FIRED], "known", (json_int_t)n[VERDICT_KNOWN],
-                              "skipped", (json_int_t)n[VERDICT_SKIPPED], "waiting",
-                              (json_int_t)n[VERDICT_WAITING], "early", (json_int_t)n[VERDICT_EARLY],
-                              "known_since", since, "next", next));
+        answer_json(
+            r, json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "name", r->name, "fired",
+                         (json_int_t)n[VERDICT_FIRED], "known", (json_int_t)n[VERDICT_KNOWN],
+                         "skipped", (json_int_t)n[VERDICT_SKIPPED], "waiting",
+                         (json_int_t)n[VERDICT_WAITING], "early", (json_int_t)n[VERDICT_EARLY],
+                         "forgotten", forgotten, "known_since", since, "next", next));
 }
 
 /* Answers with what was done so far, and leaves the remaining times to the client's next call. */
@@ -98,6 +99,7 @@ static void answer_error(struct request *r, int error, const muster_reply_t *rep
 static void on_backfill_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct backfill_call *f = r->state;
+    bool read_ledger = f->run.paging;
     if (error) {
         answer_error(r, error, reply);
     } else if (backfill_on_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
@@ -107,7 +109,7 @@ static void on_backfill_reply(struct request *r, int error, muster_reply_t *repl
          * uses the new definition. */
         backfill_count_unsure_as_known(&f->run.work);
         answer_partial_result(r, 0);
-    } else if (f->run.dry_run || f->run.step.judged) {
+    } else if (read_ledger || f->run.step.judged) {
         retry_delay_reset(&f->pause);
         send_next_request(r);
     } else {
@@ -161,11 +163,12 @@ static void on_schedule_reply(struct request *r, int error, muster_reply_t *repl
 void web_backfill(struct request *r)
 {
     struct backfill_call parsed = {
-        .until_ms = UINT64_MAX,
-        .run = {.overlap = OVERLAP_ALLOW, .on_time = append_dry_run_time, .pages_max = TIMES_MAX}};
+        .until_ms = UINT64_MAX, .run = {.overlap = OVERLAP_ALLOW, .on_time = append_dry_run_time}};
     const char *overlap = http_param(r, "overlap");
     if (!param_check_path_name(r, "the schedule name") || !param_time(r, "from", &parsed.from_ms) ||
-        !param_time(r, "until", &parsed.until_ms) || !param_flag(r, "dry_run", &parsed.run.dry_run))
+        !param_time(r, "until", &parsed.until_ms) ||
+        !param_flag(r, "dry_run", &parsed.run.dry_run) ||
+        !param_flag(r, "include_forgotten", &parsed.run.include_forgotten))
         return;
     if (!http_param(r, "from") || parsed.from_ms > parsed.until_ms) {
         answer_problem(r, MUSTER_EINVAL,

@@ -86,8 +86,8 @@ class Unusual(Case):
         asked = [list(message.nominals_ms) for message, _ in self.broker.fires]
         first = asked[0][0]
         self.assertEqual(asked[0], [first + 1000 * i for i in range(512)])
-        rest = [first, first + 1000] + [first + 1000 * i for i in range(512, 600)]
-        self.assertEqual(asked[1:], [rest, rest, rest])
+        again, rest = [first, first + 1000], [first + 1000 * i for i in range(512, 600)]
+        self.assertEqual(asked[1:], [again, again, again, rest])
         self.assertEqual({message.mode for message, _ in self.broker.fires}, {1})
         revisions = [set(message.revisions) for message, _ in self.broker.fires]
         self.assertEqual(revisions[:3], [revisions[0]] * 3)

@@ -423,7 +423,8 @@ class Backfill(Schedules):
                                        "skip")["skipped"], 23)
         said = self.muster("schedule", "backfill", "hour", "--from", at(now - 30 * 86400), "--to",
                            at(now - 30 * 86400 + 3600), "--dry-run")
-        self.assertRegex(said.err, rf"^muster: the history begins at {UTC}; .* repeated\n$")
+        self.assertEqual(said.err, "")  # The schedule did not exist then, so nothing has run.
+        self.assertRegex(said.out, "hour: [12] would be fired")
         self.assertEqual(self.muster("schedule", "backfill", "hour", "--from", at(now + 3600)).out,
                          "hour: 0 fired, 0 already decided, 0 skipped\n")
         for words, text in ((["--to", at(now)], "--from"),

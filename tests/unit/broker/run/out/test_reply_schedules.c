@@ -87,11 +87,11 @@ static void a_page_of_schedules(void **state)
                 "\"runs\":[\"0000000000080\",\"00000000000g0\"],"
                 "\"last\":{\"nominal\":1700000000000,\"judged\":1700000000007,"
                 "\"verdict\":\"fired\",\"reason\":\"due\",\"job\":\"0000000000080\"},"
-                "\"definition\":\"gA==\"},"
+                "\"missed\":null,\"definition\":\"gA==\"},"
                 "{\"name\":\"gone\",\"revision\":42,\"deleted\":true},"
                 "{\"name\":\"new\",\"revision\":43,\"deleted\":false,\"source\":\"by-hand\","
                 "\"paused\":false,\"through\":0,\"waiting\":null,\"runs\":[],\"last\":null,"
-                "\"definition\":\"\"}]}");
+                "\"missed\":null,\"definition\":\"\"}]}");
 }
 
 static void what_became_of_acts(void **state)

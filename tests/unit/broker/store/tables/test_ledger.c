@@ -76,6 +76,92 @@ static void old_rows_go_a_few_at_a_time(void **state)
     sx_done(fx);
 }
 
+#define DAY_S 86400
+
+static struct forgotten_times forgotten_of(struct fixture *fx)
+{
+    struct op rows = sx_read_ledger(fx, 1, UINT64_MAX, 0, 1);
+    blob_unref(rows.memory);
+    return rows.ledger.forgotten;
+}
+
+static void judge(struct fixture *fx, uint64_t nominal_ms, uint8_t verdict, uint8_t reason)
+{
+    struct verdict_op *v;
+    sx_judge(fx, 1, nominal_ms, verdict, &v);
+    v->row.reason = reason;
+    v->over = ANY;
+    v->keep_ms = fx->wall_ms;
+    fx_commit(fx);
+}
+
+static void the_state_says_which_times_are_forgotten(void **state)
+{
+    struct fixture *fx = *state;
+    fx->wall_ms = T(0);
+    sx_up(fx);
+    judge(fx, T(0) - 1000, VERDICT_SKIPPED, REASON_BACKFILL); /* from before its creation */
+    judge(fx, T(1), VERDICT_SKIPPED, REASON_OVERLAP);
+    judge(fx, T(2), VERDICT_MISSED, REASON_WINDOW);
+    judge(fx, T(3) + NOMINAL_GAP_MS, VERDICT_SKIPPED, REASON_GAP);
+    assert_int_equal(forgotten_of(fx).through_ms, 0);
+    fx->wall_ms += 1000;
+    judge(fx, T(4), VERDICT_SKIPPED, REASON_OVERLAP);
+    fx_reopen(fx);
+    assert_int_equal(fx_rows(fx, TABLE_LEDGER), 2);
+    assert_int_equal(forgotten_of(fx).from_ms, T(0));
+    assert_int_equal(forgotten_of(fx).through_ms, T(1));
+    sx_done(fx);
+}
+
+/* Leaves the state without what release 0.6.0 does not store. */
+static void drop_forgotten(struct fixture *fx)
+{
+    struct key k;
+    struct enc e;
+    struct store *s = fx->store;
+    struct schedule_state old = {.through_ms = T(0)};
+    assert_int_equal(engine_begin(s->engine), 0);
+    assert_int_equal(row_begin(s, schedule_state_bound(&old), &e), 0);
+    schedule_state_encode(&e, &old);
+    assert_int_equal(row_put(s, &e, TABLE_SCHEDULE_STATE, key_u32(&k, 1), PUT_SET), 0);
+    assert_int_equal(engine_commit(s->engine), 0);
+}
+
+static void an_older_state_has_forgotten_all_before_its_ledger(void **state)
+{
+    struct fixture *fx = *state;
+    fx->wall_ms = T(0);
+    sx_up(fx);
+    drop_forgotten(fx);
+    assert_int_equal(forgotten_of(fx).through_ms, T(0) - LEDGER_BEYOND_WINDOW_MS);
+    fx->wall_ms = T(9 * DAY_S);
+    judge(fx, T(1), VERDICT_SKIPPED, REASON_BACKFILL); /* says nothing about later times */
+    drop_forgotten(fx);
+    assert_int_equal(forgotten_of(fx).through_ms, T(8 * DAY_S));
+    judge(fx, T(50), VERDICT_MISSED, REASON_WINDOW);
+    drop_forgotten(fx);
+    assert_int_equal(forgotten_of(fx).from_ms, 0);
+    assert_int_equal(forgotten_of(fx).through_ms, T(50) - 1);
+    sx_done(fx);
+}
+
+static void the_state_has_the_latest_miss_that_is_left(void **state)
+{
+    struct fixture *fx = *state;
+    sx_up(fx);
+    judge(fx, T(1), VERDICT_MISSED, REASON_WINDOW);
+    judge(fx, T(2), VERDICT_MISSED, REASON_SUPERSEDED);
+    judge(fx, T(3), VERDICT_MISSED, REASON_QUEUE_FULL);
+    judge(fx, T(4), VERDICT_MISSED, REASON_SUPERSEDED);
+    assert_int_equal(sx_booted(fx, 1).missed.nominal_ms, T(3));
+    judge(fx, T(3), VERDICT_SKIPPED, REASON_BACKFILL);
+    assert_int_equal(sx_booted(fx, 1).missed.nominal_ms, T(1));
+    judge(fx, T(1), VERDICT_SKIPPED, REASON_BACKFILL);
+    assert_int_equal(sx_booted(fx, 1).missed.judged_ms, 0);
+    sx_done(fx);
+}
+
 static void a_dropped_ledger_goes_slice_by_slice(void **state)
 {
     struct fixture *fx = *state;
@@ -241,6 +327,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         BOTH(the_ledger_is_read_from_the_newest),
         BOTH(old_rows_go_a_few_at_a_time),
+        BOTH(the_state_says_which_times_are_forgotten),
+        BOTH(an_older_state_has_forgotten_all_before_its_ledger),
+        BOTH(the_state_has_the_latest_miss_that_is_left),
         BOTH(a_dropped_ledger_goes_slice_by_slice),
         BOTH(damage_is_said),
         BOTH(what_is_missing_is_said),
