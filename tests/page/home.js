@@ -65,17 +65,28 @@ await runInBrowser(process.argv[2], async (page, more) => {
     await row(/^4 queues are backed up .* full-1, full-2 and 2 more/).waitFor();
 
     // Names that are numbers must not be merged into one entry.
-    const last = { nominal_time: new Date().toISOString(), verdict: "missed", reason: "window",
-        job: null, judged_at: null, first_time: null, count: null };
+    const time = new Date().toISOString();
+    const missed = { nominal_time: time, verdict: "missed", reason: "window", job: null,
+        judged_at: time, first_time: null, count: null };
     let schedules = ["1", "2"];
-    await change("schedules", () => schedules.map(name => ({ name, last, error: null,
+    await change("schedules", () => schedules.map(name => ({ name, missed, error: null,
         owed_since: null, next: [] })));
-    await page.route("**/v1/schedules/1/trigger", route => route.fulfill({ json: {} }));
+    await page.route("**/v1/schedules/*/runs?*", route =>
+        route.fulfill({ json: { runs: [missed] } }));
+    await page.route("**/v1/schedules/1/backfill?*", route =>
+        route.fulfill({ json: { fired: 1, waiting: 0, next: null } }));
     await row("1 missed a run").getByRole("button", { name: "Run now" }).click();
     await row("1 missed a run").getByText("Started").waitFor();
     schedules = ["2"];
     await row("1 missed a run").waitFor({ state: "detached" });
     await row("2 missed a run").getByRole("button", { name: "Run now" }).waitFor();
+
+    // With many schedules, Home reads the history of none.
+    const histories = [];
+    schedules = Array.from({ length: 2000 }, (_, at) => `many-${at}`);
+    page.on("request", asked => asked.url().includes("/many-") && histories.push(asked.url()));
+    await row("2,000 schedules missed runs").waitFor();
+    assert.deepEqual(histories, []);
 
     // The page asks again for muster web's stored events if it got no answer.
     const late = await more(), event = { topic: "worker.lost", worker: "w-9", time: new Date() };

@@ -50,6 +50,12 @@ struct waiter {
 
 /* ---- GET /v1/calendar ---- */
 
+/* Only a cron expression has a time zone. */
+static const struct zone *own_zone_or(const struct calendar_entry *e, const struct zone *other)
+{
+    return e->planned && !e->plan.every_s ? e->plan.zone : other;
+}
+
 static void answer_calendar(struct request *r)
 {
     const struct calendar_sampler *s = r->web->samplers[SAMPLER_CALENDAR];
@@ -59,14 +65,18 @@ static void answer_calendar(struct request *r)
         answer_problem(r, MUSTER_EINVAL, "timezone: %s", zones_error(r->web->zones));
         return;
     }
+    bool own_days = false;
+    if (!param_flag(r, "own_days", &own_days))
+        return;
     json_t *list = json_array();
     size_t cursor = 0;
     for (struct calendar_entry *e; (e = strmap_next(&s->calendar.entries, &cursor));)
         if (e->since_ms &&
             (grant_is_unrestricted(&r->grant) ||
              grant_reaches_schedule(&r->grant, slice_str(e->name), slice_str(e->queue))))
-            (void)json_array_append_new(list,
-                                        calendar_schedule_days_json(e, zone, clock_wall_ms()));
+            (void)json_array_append_new(
+                list, calendar_schedule_days_json(e, own_days ? own_zone_or(e, zone) : zone,
+                                                  clock_wall_ms()));
     answer_json(r, json_pack("{s:s, s:o}", "timezone", place ? place : "UTC", "schedules", list));
 }
 

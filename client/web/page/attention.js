@@ -4,6 +4,7 @@ import { apiPath, get } from "./api.js";
 import { countQueued, drainForecast, growthPerSecond, isGrowing } from "./forecast.js";
 import { LOOKED, getCachedErrors } from "./groups.js";
 import { waitingKindsOf } from "./kinds.js";
+import { REASONS, hasRecentMiss, readLatestGap } from "./missed.js";
 import { viewUrl } from "./router.js";
 import { describeMissingShards } from "./shards.js";
 import { hasUnscopedToken, kinds, store, useCachedRead, useStore } from "./store.js";
@@ -38,7 +39,7 @@ const FEW = 3; // more similar items are merged
  * @property {string} to where it is shown
  * @property {string} [see] the button that leads there
  * @property {import("./groups.js").Group} [group] to be retried
- * @property {string} [trigger] a schedule to be run
+ * @property {import("./missed.js").Gap} [gap] runs to be backfilled
  * @property {string} [resume] a queue that is paused
  * @property {string[]} [queues] whose wait this explains
  */
@@ -82,7 +83,7 @@ function mergeIfMany(items, what) {
   if (items.length <= FEW) return items;
   const title = `${formatCount(items.length)} ${what}`;
   const text = `${abbreviateNames(items.map((one) => one.name))}.`;
-  return [{ ...items[0], key: what, trigger: undefined, see: "View all", title, text }];
+  return [{ ...items[0], key: what, see: "View all", title, text }];
 }
 
 // ---- the broker ----
@@ -441,46 +442,51 @@ function workerProblemItems(workers, events) {
 export const isScheduleLate = ({ error, owed_since: owed }) =>
   !error && owed !== null && Date.parse(owed) < brokerNow() - MINUTE;
 
-/** @param {Schedule} schedule */
-function hasMissedRecentRun({ error, owed_since: owed, last }) {
-  if (error || owed) return false;
-  return last?.verdict === "missed" && Date.parse(last.nominal_time) > brokerNow() - DAY;
-}
+/** @param {string} name */
+const aboutSchedule = (name) => ({ key: `schedule ${name}`, name, to: viewUrl("schedules") });
 
 /** @param {Schedule[]} schedules @returns {Item[]} */
 function scheduleProblemItems(schedules) {
-  const to = viewUrl("schedules");
-  const about = (/** @type {string} */ name) => ({ key: `schedule ${name}`, name, to });
   const broken = schedules
     .filter((one) => one.error)
     .map(({ name, error }) => ({
-      ...about(name),
+      ...aboutSchedule(name),
       state: "lost",
       title: `${name} can't run`,
       since: null,
       text: error ?? "",
     }));
   const late = schedules.filter(isScheduleLate).map(({ name, owed_since }) => ({
-    ...about(name),
+    ...aboutSchedule(name),
     state: "missed",
     title: `${name} is late`,
     since: Date.parse(owed_since ?? ""),
     text: "No scheduler has picked it up. Is muster scheduler running?",
     see: "View",
   }));
-  const missed = schedules.filter(hasMissedRecentRun).map(({ name, last }) => ({
-    ...about(name),
-    state: "missed",
-    title: `${name} missed a run`,
-    since: Date.parse(last?.nominal_time ?? ""),
-    text: "No scheduler was running at that time.",
-    trigger: name,
-  }));
   return [
     ...mergeIfMany(broken, "schedules can't run"),
     ...mergeIfMany(late, "schedules are late"),
-    ...mergeIfMany(missed, "schedules missed a run"),
   ];
+}
+
+/** @param {Schedule} schedule @param {import("./missed.js").Gap} [gap] @returns {NamedItem} */
+const missedItem = ({ name, missed }, gap) => ({
+  ...aboutSchedule(name),
+  state: "missed",
+  title: `${name} missed ${gap && gap.number > 1 ? pluralize(gap.number, "run") : "a run"}`,
+  since: Date.parse(gap?.periods[0].from ?? missed?.nominal_time ?? ""),
+  text: REASONS[missed?.reason ?? ""] ?? "",
+  gap,
+});
+
+/** Histories are read only if so few schedules have missed runs that each gets its own item.
+ * @param {Schedule[]} schedules @returns {Promise<Item[]>} */
+async function findMissedRuns(schedules) {
+  const found = schedules.filter(hasRecentMiss);
+  const gaps = found.length <= FEW ? await Promise.all(found.map(readLatestGap)) : [];
+  const items = found.map((one, at) => missedItem(one, gaps[at]));
+  return mergeIfMany(items, "schedules missed runs");
 }
 
 // ---- failed jobs ----
@@ -557,6 +563,7 @@ async function findProblems() {
     ...recent.map(errorGroupItem),
     ...workerProblemItems(workers, events),
     ...scheduleProblemItems(schedules),
+    ...(await findMissedRuns(schedules)),
   ];
   items.sort((a, b) => Number(RED.includes(b.state)) - Number(RED.includes(a.state)));
   const rest = groups.filter((group) => !recent.includes(group));

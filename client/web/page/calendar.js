@@ -1,9 +1,10 @@
 // Reads the history of schedules, and works out what their calendar shows. schedules.js draws it.
 
-import { apiPath, get } from "./api.js";
+import { get } from "./api.js";
+import { hasRecentMiss, readRuns } from "./missed.js";
 import { getNewestJobs } from "./search.js";
-import { displayedTimeZone } from "./backfill.js";
 import { DAY, WEEKDAYS, brokerNow, formatCount, formatDate } from "./text.js";
+import { dateInZone, displayedTimeZone, ownZone } from "./zones.js";
 
 const COLUMNS = 14;
 const AHEAD = 4; // the minimum of future days
@@ -12,7 +13,7 @@ const PARALLEL = 4; // ledgers that are read at the same time
 
 /** @typedef {{schedule: Schedule, days: Map<string, CalendarDay>, due: Set<string>, since: string,
  *             runs: Run[]}} Past */
-/** @typedef {Map<string, {date: string, state: string}>} Outcomes of runs, by their job's ID */
+/** @typedef {Map<string, {time: string, state: string}>} Outcomes of runs, by their job's ID */
 
 /** The states that a day can show, the worst first. "fired" means that the outcome of the job is
  * no longer known. */
@@ -38,6 +39,10 @@ const STUCK = ["no_worker", "failing", "paused"];
  * @param {CalendarDay | undefined} day */
 const didAllRunsComplete = (day) => Boolean(day && day.completed >= day.fired);
 
+/** Returns the date of a time in the calendar, which has each schedule's own days.
+ * @param {Past} past @param {string | number} time */
+export const dateOf = ({ schedule }, time) => dateInZone(time, ownZone(schedule));
+
 // ---- reading ----
 
 /** Reads the parked and failing runs of each schedule from the lists of jobs, since they may be
@@ -52,17 +57,18 @@ export async function readFailedRuns() {
   for (const { id, schedule, nominal_time: time, state } of lists.flatMap((list) => list.jobs)) {
     if (!schedule || !time) continue;
     const outcomes = found.get(schedule) ?? new Map();
-    outcomes.set(id, { date: formatDate(time), state: state === "parked" ? state : "failing" });
+    outcomes.set(id, { time, state: state === "parked" ? state : "failing" });
     found.set(schedule, outcomes);
   }
   return found;
 }
 
-/** Reads the calendar in the displayed time zone, or in UTC if the server does not know that zone.
+/** Reads the calendar. Schedules without a zone of their own are counted in the displayed one, or
+ * in UTC if the server does not know that zone.
  * @returns {Promise<Calendar>} */
 function readCalendar() {
-  return get("calendar", { timezone: displayedTimeZone() }).catch((error) => {
-    if (error.status === 400) return get("calendar");
+  return get("calendar", { own_days: true, timezone: displayedTimeZone() }).catch((error) => {
+    if (error.status === 400) return get("calendar", { own_days: true });
     throw error;
   });
 }
@@ -75,25 +81,23 @@ function ledgerStart({ last }) {
 }
 
 /** Whether a schedule has recent runs that are unfinished, missed or skipped. @param {Past} past */
-function needsLedger({ schedule, days }) {
-  const start = formatDate(ledgerStart(schedule));
-  const recent = [formatDate(brokerNow()), formatDate(brokerNow() - DAY)];
-  return [...days.values()].some((day) => {
+function needsLedger(past) {
+  if (hasRecentMiss(past.schedule)) return true;
+  const start = dateOf(past, ledgerStart(past.schedule));
+  const recent = [dateOf(past, brokerNow()), dateOf(past, brokerNow() - DAY)];
+  return [...past.days.values()].some((day) => {
     const isUnfinished = day.date >= start && !didAllRunsComplete(day);
     const hasGap = recent.includes(day.date) && (day.missed || day.skipped);
     return isUnfinished || hasGap;
   });
 }
 
-/** Fills in the runs of a schedule, unless it was just deleted. @param {Past} past */
+/** Fills in the runs of a schedule. A recent miss may be the end of a long outage, so it needs all.
+ * @param {Past} past */
 async function loadLedger(past) {
-  const path = apiPath("schedules", past.schedule.name, "runs");
-  const from = new Date(ledgerStart(past.schedule)).toISOString();
-  const { runs } = await get(path, { from, limit: 1000 }).catch((error) => {
-    if (error.isGone) return { runs: [] };
-    throw error;
-  });
-  past.runs = runs;
+  const { schedule } = past;
+  const from = new Date(ledgerStart(schedule)).toISOString();
+  past.runs = await readRuns(schedule.name, hasRecentMiss(schedule) ? {} : { from });
 }
 
 export async function readSchedulesWithHistory() {
@@ -125,12 +129,13 @@ export const runStateLabel = (state) =>
   ({ paused: "in a paused queue", no_worker: "without a worker" })[state] ?? state;
 
 /** @param {Past} past @param {Outcomes | undefined} failed @returns {Outcomes} */
-export function collectJobOutcomes({ runs, days }, failed) {
+export function collectJobOutcomes(past, failed) {
+  const { runs, days } = past;
   const all = new Map();
   for (const [job, outcome] of failed ?? [])
-    if (!didAllRunsComplete(days.get(outcome.date))) all.set(job, outcome);
+    if (!didAllRunsComplete(days.get(dateOf(past, outcome.time)))) all.set(job, outcome);
   for (const { job, job_state: state, nominal_time: time } of runs)
-    if (job && state) all.set(job, { date: formatDate(time), state });
+    if (job && state) all.set(job, { time, state });
   return all;
 }
 
@@ -138,11 +143,32 @@ export function collectJobOutcomes({ runs, days }, failed) {
 export const hasStuckRun = (past, failed) =>
   [...collectJobOutcomes(past, failed).values()].some((job) => STUCK.includes(job.state));
 
+/** Whether a run was parked and none has completed since, whatever the newest one is doing.
+ * @param {Past} past @param {Outcomes | undefined} failed */
+export function keepsFailing(past, failed) {
+  const parked = [...collectJobOutcomes(past, failed).values()]
+    .filter(({ state }) => state === "parked")
+    .map(({ time }) => Date.parse(time));
+  if (!parked.length) return false;
+  const latest = Math.max(...parked);
+  const date = dateOf(past, latest);
+  // A job that the broker has forgotten has probably completed. Without the ledger, any run that
+  // completed on the same day may have been later.
+  const isMendedByRun = past.runs.some(
+    ({ verdict, job_state: state, nominal_time: time }) =>
+      verdict === "fired" && (!state || state === "completed") && Date.parse(time) > latest,
+  );
+  const isLater = (/** @type {CalendarDay} */ day) =>
+    past.runs.length ? day.date > date : day.date >= date;
+  return !isMendedByRun && ![...past.days.values()].some((day) => day.completed && isLater(day));
+}
+
 /** Returns the outcome of the last run, or the state of the job that kept it from running.
  * @param {Run} run @param {Past} past @param {Outcomes} jobs */
-export function lastRunState(run, { days }, jobs) {
+export function lastRunState(run, past, jobs) {
   const fired = run.verdict === "fired";
-  if (fired && didAllRunsComplete(days.get(formatDate(run.nominal_time)))) return "completed";
+  if (fired && didAllRunsComplete(past.days.get(dateOf(past, run.nominal_time))))
+    return "completed";
   const job = jobs.get(run.job ?? "");
   if (job && (fired || STUCK.includes(job.state))) return job.state;
   return run.verdict;
@@ -175,11 +201,12 @@ export function calendarColumns(past) {
 
 /** Returns the worst outcome of a schedule's runs on a date, how often it occurred, and a text with
  * all outcomes. @param {Past} past @param {Outcomes} jobs @param {string} date */
-export function summarizeDay({ days, due, since }, jobs, date) {
+export function summarizeDay(past, jobs, date) {
+  const { days, due, since } = past;
   const counts = /** @type {Record<string, any>} */ ({ ...days.get(date) });
   counts.fired -= counts.completed;
   for (const job of jobs.values()) {
-    if (job.date !== date || job.state === "completed") continue;
+    if (job.state === "completed" || dateOf(past, job.time) !== date) continue;
     counts[job.state] = (counts[job.state] ?? 0) + 1;
     counts.fired--;
   }
@@ -190,46 +217,6 @@ export function summarizeDay({ days, due, since }, jobs, date) {
     return { state: worst, number: counts[worst], text: parts.join(", ") };
   }
   if (due.has(date)) return { state: "due", number: 0, text: "due" };
-  if (since && date < formatDate(since)) return { state: "", number: 0, text: "unknown" };
+  if (since && date < dateOf(past, since)) return { state: "", number: 0, text: "unknown" };
   return { state: "", number: 0, text: "" };
-}
-
-// ---- what did not run ----
-
-/** @typedef {{name: string, zone: string, run: Run, first: string, number: number}} Gap */
-
-/** Counts the times of a ledger entry that were not backfilled.
- * @param {Run} run @param {number[]} backfilled */
-function countStillMissing(run, backfilled) {
-  if (!run.count) return run.count ?? 1;
-  const first = Date.parse(run.first_time ?? run.nominal_time);
-  const last = Date.parse(run.nominal_time);
-  return run.count - backfilled.filter((time) => time >= first && time <= last).length;
-}
-
-/** Groups missed and skipped runs into one row for each schedule and reason. Times that were
- * backfilled are left out. @param {Past[]} all */
-export function groupMissedRuns(all) {
-  const found = /** @type {Map<string, Gap>} */ (new Map());
-  for (const { schedule, runs } of all) {
-    const backfilled = runs
-      .filter((run) => run.reason === "backfill")
-      .map((run) => Date.parse(run.nominal_time));
-    for (const run of runs) {
-      if (run.verdict !== "missed" && run.verdict !== "skipped") continue;
-      const missing = countStillMissing(run, backfilled);
-      if (missing <= 0) continue;
-      const key = `${schedule.name} ${run.verdict} ${run.reason}`;
-      const gap = found.get(key);
-      found.set(key, {
-        name: schedule.name,
-        zone: schedule.entry?.timezone ?? "UTC",
-        run: gap?.run ?? run,
-        first: run.first_time ?? run.nominal_time,
-        number: (gap?.number ?? 0) + missing,
-      });
-    }
-  }
-  const last = (/** @type {Gap} */ { run }) => Date.parse(run.nominal_time);
-  return [...found.values()].sort((a, b) => last(b) - last(a));
 }

@@ -4,6 +4,7 @@ import { apiPath, post } from "./api.js";
 import { useAttention } from "./attention.js";
 import { countQueued, drainForecast } from "./forecast.js";
 import { LOOKED } from "./groups.js";
+import { submitBackfillRuns } from "./missed.js";
 import { ErrorGroupPanel, retryLabel } from "./retry.js";
 import {
   ActionButton,
@@ -35,7 +36,7 @@ const LABEL_ROOM = 35; // the width that a label needs, in percent of the time a
 
 /** @param {{item: Item, open: boolean, setOpen: (open: boolean) => void}} $ */
 function ProblemActions({ item, open, setOpen }) {
-  const { group, resume, trigger } = item;
+  const { gap, group, resume } = item;
   const canRetryOne = group && !group.failing && !open;
   const hasPanel = group && (group.count > 1 || group.failing);
   /** @param {Group} failed */
@@ -47,10 +48,12 @@ function ProblemActions({ item, open, setOpen }) {
     <button aria-expanded=${open} onClick=${() => setOpen(!open)}>
       ${open ? "Close" : retryLabel(failed)}
     </button>`;
-  /** @param {string} schedule */
-  const runButton = (schedule) => html`
-    <${ActionButton} need="submit" label="Run now" done="Started"
-      run=${() => post(apiPath("schedules", schedule, "trigger"))} />`;
+  /** @param {import("./missed.js").Gap} missed */
+  const backfillButton = ({ schedule, run, number, periods }) => html`
+    <${ActionButton} key=${run.nominal_time}
+      done=${(/** @type {number} */ fired) => (fired ? "Started" : "Nothing to run")}
+      label=${number > 1 ? `Backfill ${pluralize(number, "run")}` : "Run now"}
+      run=${() => submitBackfillRuns(schedule.name, periods)} />`;
   /** @param {string} queue */
   const resumeButton = (queue) => html`
     <${ActionButton} label="Resume ${queue}" done="Resumed"
@@ -59,7 +62,7 @@ function ProblemActions({ item, open, setOpen }) {
     <td class="acts">
       ${canRetryOne && retryButton(group)}${" "}
       ${hasPanel && hasRole("operate") && panelButton(group)}
-      ${trigger && runButton(trigger)}
+      ${gap && backfillButton(gap)}
       ${resume && resumeButton(resume)}
       ${item.see && html`<a class="button" href=${item.to}>${item.see}</a>`}
     </td>`;

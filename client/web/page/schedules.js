@@ -2,12 +2,13 @@
 
 import { apiPath, post } from "./api.js";
 import { isScheduleLate } from "./attention.js";
-import { BackfillForm, BackfillPreviewPanel, RunTimeItem, timeZoneCity } from "./backfill.js";
+import { BackfillForm, BackfillPreviewPanel, RunTimeItem } from "./backfill.js";
 import {
   calendarColumns,
   collectJobOutcomes,
-  groupMissedRuns,
+  dateOf,
   hasStuckRun,
+  keepsFailing,
   lastRunState,
   readFailedRuns,
   readSchedulesWithHistory,
@@ -16,6 +17,7 @@ import {
 } from "./calendar.js";
 import { shownName } from "./envelope.js";
 import { FilterField } from "./fields.js";
+import { REASONS, findGaps } from "./missed.js";
 import {
   ActionButton,
   CopyableCommand,
@@ -26,17 +28,9 @@ import {
 } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
 import { useCachedRead, useGet } from "./store.js";
-import {
-  WEEKDAYS,
-  brokerNow,
-  formatCount,
-  formatDate,
-  formatTime,
-  hasAllWords,
-  pluralize,
-  usesUtc,
-} from "./text.js";
+import { WEEKDAYS, brokerNow, formatCount, hasAllWords, pluralize, usesUtc } from "./text.js";
 import { useState } from "./vendor/hooks.js";
+import { formatTimeInZone, ownZone, timeZoneCity } from "./zones.js";
 
 const SHOWN = 100; // schedules at first, and with each "Show more"
 const MANY = 10; // with more schedules, there is a filter field
@@ -46,7 +40,7 @@ const RUNS = 8; // past runs in the details of a schedule
 /** @typedef {import("./calendar.js").Past} Past */
 /** @typedef {import("./calendar.js").Outcomes} Outcomes */
 /** @typedef {import("./calendar.js").Column} Column */
-/** @typedef {import("./calendar.js").Gap} Gap */
+/** @typedef {import("./missed.js").Gap} Gap */
 
 // ---- words ----
 
@@ -97,35 +91,27 @@ function describeRecurrence({ entry }) {
   return describeCron(String(entry.cron), entry.timezone);
 }
 
-const REASONS = /** @type {Record<string, string>} */ ({
-  overlap: "The previous run had not finished.",
-  gap: "The clocks went forward: this time did not exist.",
-  window: "No scheduler was running, and it was too late to catch up.",
-  superseded: "No scheduler was running. Only the latest of these times ran.",
-  queue_full: "Its queue was full: it had reached its max_waiting.",
-  trigger: "manual",
-  backfill: "backfilled",
-  due: "",
-});
-
 /** @param {Run} run */
 const runReasonText = (run) => REASONS[run.reason] ?? run.reason;
 
-/** "14:00 fired", or "13:00 to 14:00 missed 3 times". @param {Run} run */
-function describeRun(run) {
-  const text = `${formatTime(run.nominal_time)} ${runStateLabel(run.job_state ?? run.verdict)}`;
+/** "14:00 fired", or "13:00 to 14:00 missed 3 times".
+ * @param {Run} run @param {string | null} zone */
+function describeRun(run, zone) {
+  const state = runStateLabel(run.job_state ?? run.verdict);
+  const text = `${formatTimeInZone(run.nominal_time, zone)} ${state}`;
   if (!run.count) return text;
-  const from = run.first_time ? `${formatTime(run.first_time)} to ` : "";
+  const from = run.first_time ? `${formatTimeInZone(run.first_time, zone)} to ` : "";
   return `${from}${text} ${pluralize(run.count, "time")}`;
 }
 
 /** Says when a schedule runs next, or why it does not. @param {Schedule} schedule */
 function describeNextRun(schedule) {
+  const format = (/** @type {string} */ time) => formatTimeInZone(time, ownZone(schedule), true);
   if (isScheduleLate(schedule))
-    return { state: "missed", text: `late since ${formatTime(schedule.owed_since ?? "", true)}` };
+    return { state: "missed", text: `late since ${format(schedule.owed_since ?? "")}` };
   if (schedule.state !== "active") return { state: schedule.state, text: schedule.state };
   const [next] = schedule.next;
-  return { text: next && formatTime(next.utc, true) };
+  return { text: next && format(next.utc) };
 }
 
 // ---- one schedule ----
@@ -140,22 +126,24 @@ function ScheduleActions({ schedule: { name, paused } }) {
       run=${() => post(apiPath("schedules", name, act))} />`;
 }
 
-/** @param {{run: Run}} $ */
-const PastRun = ({ run }) => html`
+/** @param {{run: Run, zone: string | null}} $ */
+const PastRun = ({ run, zone }) => html`
   <li>
-    <span data-state=${run.job_state ?? run.verdict}>${describeRun(run)}</span>${" "}
+    <span data-state=${run.job_state ?? run.verdict}>${describeRun(run, zone)}</span>${" "}
     <small>${runReasonText(run)}</small>${" "}
     ${run.job && html`<a href=${viewUrl("job", { id: run.job })}><code>${run.job}</code></a>`}
   </li>`;
 
-/** @param {{runs?: Run[]}} $ */
-function PastRuns({ runs }) {
+/** @param {{runs?: Run[], zone: string | null}} $ */
+function PastRuns({ runs, zone }) {
   if (!runs?.length) return html`<p>None yet, or the broker no longer keeps them.</p>`;
-  const items = runs.map((run) => html`<${PastRun} key=${run.nominal_time} run=${run} />`);
+  const items = runs.map(
+    (run) => html`<${PastRun} key=${run.nominal_time} run=${run} zone=${zone} />`,
+  );
   return html`<ul>${items}</ul>`;
 }
 
-/** @param {{schedule: Schedule, zone: string}} $ */
+/** @param {{schedule: Schedule, zone: string | null}} $ */
 function NextRuns({ schedule: { next, paused }, zone }) {
   if (!next.length) return html`<p>${paused ? "None while it is paused." : "None."}</p>`;
   const items = next.map(
@@ -171,7 +159,8 @@ function ScheduleDetails({ name }) {
   const [filling, setFilling] = useState(false);
   if (!schedule) return html`<p><small>${error?.message ?? "Loading…"}</small></p>`;
   const { entry, source } = /** @type {Schedule} */ (schedule);
-  const zone = entry?.timezone ?? "UTC";
+  const zone = ownZone(schedule);
+  const group = entry?.group_key ? ` for group ${escapeControls(entry.group_key)}` : "";
   return html`
     <p class="narrow"><${ScheduleActions} schedule=${schedule} /></p>
     ${schedule.error && html`<p role="alert">${schedule.error}</p>`}
@@ -180,12 +169,14 @@ function ScheduleDetails({ name }) {
       <small>Runs</small>${" "}
       <a href=${viewUrl("jobs", { q: `kind:${entry?.kind}` })}>${entry && shownName(entry)}</a>
       ${" "}
-      <small>in queue ${entry?.queue}, ${describeRecurrence(schedule)}. Source: ${source}</small>
+      <small>
+        in queue ${entry?.queue}${group}, ${describeRecurrence(schedule)}. Source: ${source}
+      </small>
     </p>
     <div class="two">
       <section class="ask">
         <small>Last runs</small>
-        <${PastRuns} runs=${past?.runs} />
+        <${PastRuns} runs=${past?.runs} zone=${zone} />
       </section>
       <section class="ask">
         <small>Next runs</small>
@@ -218,7 +209,7 @@ function DayCell({ past, jobs, column }) {
 function LastRun({ past, jobs }) {
   const run = past.schedule.last;
   if (!run) return null;
-  const time = formatTime(run.nominal_time, true);
+  const time = formatTimeInZone(run.nominal_time, ownZone(past.schedule), true);
   const state = lastRunState(run, past, jobs);
   return html`
     <span data-state=${state} title=${runStateLabel(state)}>
@@ -290,10 +281,12 @@ function SkippedRunLink({ run }) {
 }
 
 /** @param {Gap} $ */
-function MissedRunsRow({ name, zone, run, first, number }) {
+function MissedRunsRow({ schedule, run, number, periods }) {
+  const { name } = schedule;
+  const zone = ownZone(schedule);
   const [open, setOpen] = useState(false);
-  const begin = formatTime(first, true);
-  const last = formatTime(run.nominal_time, true);
+  const begin = formatTimeInZone(periods[0].from, zone, true);
+  const last = formatTimeInZone(run.nominal_time, zone, true);
   const backfillButton = html`
     <button aria-expanded=${open} onClick=${() => setOpen(!open)}>
       ${open ? "Close" : `Backfill ${formatCount(number)}…`}
@@ -303,8 +296,7 @@ function MissedRunsRow({ name, zone, run, first, number }) {
       <td></td>
       <td></td>
       <td class="fill" colspan="2">
-        <${BackfillPreviewPanel} name=${name} zone=${zone}
-          from=${first} until=${run.nominal_time} />
+        <${BackfillPreviewPanel} name=${name} zone=${zone} periods=${periods} />
       </td>
     </tr>`;
   return html`
@@ -321,8 +313,10 @@ function MissedRunsRow({ name, zone, run, first, number }) {
 
 /** @param {{all: Past[]}} $ */
 function MissedRuns({ all }) {
-  const rows = groupMissedRuns(all).map((gap) => {
-    const key = gap.name + gap.run.verdict + gap.run.reason;
+  const last = (/** @type {Gap} */ { run }) => Date.parse(run.nominal_time);
+  const gaps = all.flatMap(findGaps).sort((a, b) => last(b) - last(a));
+  const rows = gaps.map((gap) => {
+    const key = `${gap.schedule.name} ${gap.run.reason}`;
     return html`<${MissedRunsRow} key=${key} ...${gap} />`;
   });
   if (!rows.length) return null;
@@ -346,8 +340,11 @@ function describeTrouble(past, failed) {
   const late = past.filter(({ schedule }) => isScheduleLate(schedule)).length;
   if (late) return `${pluralize(late, "schedule is", "schedules are")} late`;
 
-  const today = formatDate(brokerNow());
-  const missed = past.filter(({ days }) => days.get(today)?.missed).length;
+  const failing = past.filter((one) => keepsFailing(one, failed?.get(one.schedule.name)));
+  if (failing.length === 1) return `The runs of ${failing[0].schedule.name} are failing`;
+  if (failing.length) return `The runs of ${formatCount(failing.length)} schedules are failing`;
+
+  const missed = past.filter((one) => one.days.get(dateOf(one, brokerNow()))?.missed).length;
   if (missed) return `${pluralize(missed, "schedule")} missed runs today`;
 
   const stuck = past.filter((one) => hasStuckRun(one, failed?.get(one.schedule.name))).length;

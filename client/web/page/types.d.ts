@@ -299,7 +299,7 @@ interface BackfillPreview {
   times: (ScheduleTime & { was: string | null })[];
   would_fire: number;
   judged: number;
-  known_since: string | null;
+  forgotten: number;
   next: string | null;
 }
 
@@ -334,6 +334,7 @@ interface Schedule {
   waiting: string | null;
   runs: string[] | null;
   last: Run | null;
+  missed: Run | null;
   next: ScheduleTime[];
   entry: {
     cron: string | null;
@@ -341,6 +342,7 @@ interface Schedule {
     timezone: string;
     kind: string;
     queue: string;
+    group_key: string | null;
     meta?: string | null;
     description: string | null;
   } | null;
