@@ -36,12 +36,15 @@ enum job_flag {
     JOB_INTERRUPTED = 1 << 22,
     /* its `failures` have used no attempts, since the application has retried them itself */
     JOB_UNCOUNTED = 1 << 23,
+    JOB_OVERTAKEN = 1 << 24,  /* a newer job with its unique key has started */
+    JOB_SUPERSEDED = 1 << 25, /* to be cancelled: such a job is due, and this one has failed */
+    JOB_MANUAL = 1 << 26,     /* with JOB_SCHEDULE: it was triggered or backfilled */
 };
-#define JOB_UNWANTED (JOB_AWAITED_FAILED | JOB_NOT_NEEDED)
+#define JOB_UNWANTED (JOB_AWAITED_FAILED | JOB_NOT_NEEDED | JOB_SUPERSEDED)
 /* The store sets these, and the core follows it. */
 #define JOB_STORE_FLAGS                                                                            \
     (JOB_STARTED | JOB_GROUPED | JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_AWAITS |           \
-     JOB_UNWANTED)
+     JOB_UNWANTED | JOB_OVERTAKEN)
 #define GIVEN_BACK_MAX  3
 #define GIVEN_BACK_ONCE (JOB_GIVEN_BACK / GIVEN_BACK_MAX) /* the lower of its two bits */
 
@@ -70,6 +73,12 @@ static inline bool job_has_failed(const struct job_head *head)
 {
     bool delayed = head->state == JOB_SCHEDULED && !(head->flags & JOB_BLOCKED);
     return head->state == JOB_PARKED || (delayed && head->failures > 0);
+}
+
+/* Whether its time has come: it is ready or running, or it waits in a line. */
+static inline bool job_is_due(const struct job_head *head)
+{
+    return head->state == JOB_READY || head->flags & JOB_BLOCKED;
 }
 
 /* Whether it has failed, and is being tried again or will be. */
@@ -185,6 +194,16 @@ struct attempt {
     uint64_t log_bytes; /* size of everything it logged; 0: unknown */
     struct progress progress;
 };
+
+/* Whether the job does nothing but wait for a retry, so that a newer job may take its place. `last`
+ * is its last attempt. A job with steps or a checkpoint has work to resume. */
+static inline bool job_only_awaits_retry(const struct job_head *head, const struct attempt *last,
+                                         bool has_checkpoint)
+{
+    bool failed = last->outcome == ATTEMPT_FAILED || last->outcome == ATTEMPT_TIMEOUT;
+    return failed && last->run + 1 == head->run && head->state == JOB_SCHEDULED &&
+           !(head->flags & (JOB_BLOCKED | JOB_STEPS)) && !has_checkpoint;
+}
 
 /* Returns the last `max` bytes of a log. */
 static inline struct slice log_tail(struct slice log, size_t max)

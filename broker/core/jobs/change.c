@@ -6,6 +6,8 @@
 #define MASS_FAILURES    1000 /* in a queue within ten seconds */
 #define JITTER_NEIGHBORS 16   /* this many consecutive jobs then get the same delay */
 
+#define NO_ATTEMPT ATTEMPT_OUTCOME_COUNT /* as an outcome: the job fails without a new attempt */
+
 static struct slice worker_of(struct core *core, const struct job *job, const struct run_end *end)
 {
     return core_keep(core, job->session ? job->session->name : end ? end->worker : SLICE_EMPTY);
@@ -160,7 +162,7 @@ static void discard(struct core *core, struct job *job, enum attempt_outcome out
         return;
     struct end_row *row = end_op(core);
     row->worker = worker_of(core, job, end);
-    row->attempt = attempt_of(core, job, outcome, end);
+    row->attempt = outcome == NO_ATTEMPT ? NULL : attempt_of(core, job, outcome, end);
     row->code = core_keep(core, end->code);
     row->message = core_keep(core, end->message);
     row->cause = (uint8_t)cause;
@@ -380,14 +382,44 @@ static void become_due(struct core *core, struct job *job, enum parked_action ac
 
 static void end_unwanted(struct core *core, struct job *job)
 {
-    bool failed = job->head.flags & JOB_AWAITED_FAILED;
-    struct run_end end = {
-        .code = slice_str(failed ? "batch_failed" : "not_needed"),
-        .message =
-            slice_str(failed ? "a batch that the job was waiting for can no longer complete"
-                             : "the job was waiting for a failure, but all its batches completed"),
-        .exit_status = -1};
+    static const struct {
+        uint32_t flag;
+        const char *code, *message;
+    } reasons[] = {
+        {JOB_AWAITED_FAILED, "batch_failed",
+         "a batch that the job was waiting for can no longer complete"},
+        {JOB_NOT_NEEDED, "not_needed",
+         "the job was waiting for a failure, but all its batches completed"},
+        {JOB_SUPERSEDED, "superseded",
+         "the job failed, and a newer job with the same unique key runs instead of its retry"},
+    };
+    size_t i = 0;
+    while (!(job->head.flags & reasons[i].flag))
+        i++;
+    struct run_end end = {.code = slice_str(reasons[i].code),
+                          .message = slice_str(reasons[i].message),
+                          .exit_status = -1};
     change_end(core, job, JOB_EV_DISCARD, &end);
+}
+
+static void park_waiting_job(struct core *core, struct job *job, enum attempt_outcome outcome,
+                             const struct run_end *end)
+{
+    job->started_wall_ms = 0; /* no run has ended */
+    if (give_up(core, job, outcome, end, CAUSE_NONE) || !job_move(core, job, JOB_EV_PARK))
+        return;
+    struct attempt *a = outcome == NO_ATTEMPT ? NULL : attempt_of(core, job, outcome, end);
+    new_run(job);
+    job->head.due_ms = core->wall_ms;
+    bool ran = job_leave(core, job);
+    update(core, job, job->head.seq, ran)->update.attempt = a;
+    publish_job(core, TOPIC_JOB_PARKED, job->batch, &job->head, SLICE_EMPTY, end->code);
+}
+
+void change_forgo_retry(struct core *core, struct job *job, struct slice code, struct slice message)
+{
+    struct run_end end = {.code = code, .message = message, .exit_status = -1};
+    park_waiting_job(core, job, NO_ATTEMPT, &end);
 }
 
 void change_overdue(struct core *core, struct job *job)
@@ -403,15 +435,7 @@ void change_overdue(struct core *core, struct job *job)
     struct run_end end = {.code = slice_str("total_timeout"),
                           .message = slice_str("its total timeout expired before the next attempt"),
                           .exit_status = -1};
-    job->started_wall_ms = 0; /* no run ended; the attempt says why there is none */
-    if (give_up(core, job, ATTEMPT_TIMEOUT, &end, CAUSE_NONE) || !job_move(core, job, JOB_EV_PARK))
-        return;
-    struct attempt *a = attempt_of(core, job, ATTEMPT_TIMEOUT, &end);
-    new_run(job);
-    job->head.due_ms = core->wall_ms;
-    bool ran = job_leave(core, job);
-    update(core, job, job->head.seq, ran)->update.attempt = a;
-    publish_job(core, TOPIC_JOB_PARKED, job->batch, &job->head, SLICE_EMPTY, end.code);
+    park_waiting_job(core, job, ATTEMPT_TIMEOUT, &end);
 }
 
 void change_due(struct core *core, struct job *job)
@@ -537,6 +561,8 @@ void change_end(struct core *core, struct job *job, enum job_event event, const 
     } else if (job->place == PLACE_DOUBT) {
         struct run_end lost = uncounted(job);
         row->attempt = attempt_of(core, job, ATTEMPT_LOST, &lost);
+    } else if (event != JOB_EV_EXPIRE) {
+        job->started_wall_ms = 0; /* or the history would show one more attempt */
     }
     fill_row(core, job, row);
     row->by_hand = event == JOB_EV_CANCEL;

@@ -267,7 +267,7 @@ uint64_t overdue_deadline(const struct core *core)
     return core->now_ms + (wait_ms < CLOCK_MS ? wait_ms : CLOCK_MS);
 }
 
-/* A job in memory is newer than its row. */
+/* A job in memory is newer than its row, except that the store may have marked it as superseded. */
 void on_stored_overdue(struct core *core, struct op *op)
 {
     CORE_CHECK(core, core->overdue_loading, "the store has read overdue jobs unasked");
@@ -277,6 +277,8 @@ void on_stored_overdue(struct core *core, struct op *op)
         struct job *job = job_find(core, r->head.id);
         if (!job && is_overdue(core, &r->head, &r->spec))
             job = job_load(core, &r->head, &r->spec);
+        if (job && job->changes == 0)
+            job->head.flags |= r->head.flags & JOB_SUPERSEDED;
         if (job && is_waiting_and_overdue(core, job))
             change_overdue(core, job);
     }

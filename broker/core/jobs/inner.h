@@ -171,8 +171,11 @@ void change_due(struct core *core, struct job *job);
 void change_revive(struct core *core, struct job *job, enum parked_action action);
 void change_run_now(struct core *core, struct job *job, enum parked_action action);
 /* Ends a waiting job for which is_overdue() holds: the job expires, is parked because of its
- * total_timeout, or is cancelled because of its batches. */
+ * total_timeout, or is cancelled because it is unwanted. */
 void change_overdue(struct core *core, struct job *job);
+/* Makes the last failure of a job that waits for a retry final. The arguments are its error. */
+void change_forgo_retry(struct core *core, struct job *job, struct slice code,
+                        struct slice message);
 /* Clears JOB_SPENT, because a session's HELLO lists the job's last run. */
 void change_adopt(struct core *core, struct job *job);
 /* Resets the failures and losses of a job whose run has made progress in its steps. This does not

@@ -42,6 +42,17 @@ int gate_block_handler(struct store *s, const struct lane *lane, uint64_t id) MU
  * failure handler, unless the run `goes_on`. Does nothing for a job that has none of these. */
 int gate_on_run_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
 
+/* ---- supersede.c: call these only for jobs with a unique key ---- */
+
+/* Call before an OP_UPDATE replaces the head of `old` with `head`. Changes `head` if the job is to
+ * be cancelled instead of retried. */
+int supersede_on_job_update(struct store *s, const struct op *op, const struct record *old,
+                            struct job_head *head) MUSTER_MUSTCHECK;
+/* Call when the job has become due, or has started for the first time. May write to the row of the
+ * previous job with its key. */
+int supersede_previous_job(struct store *s, const struct job_head *head,
+                           struct slice key) MUSTER_MUSTCHECK;
+
 /* ---- groups.c: table GROUP ---- */
 
 /* Writes the groups and job batches that this transaction has changed. Call it before reading their

@@ -222,7 +222,9 @@ int gate_on_job_update(struct store *s, const struct lane *lane, const struct op
     const struct job_spec *spec = &old->spec;
     int error = 0;
     head->flags = (head->flags & ~(uint32_t)JOB_STORE_FLAGS) | (old->head.flags & JOB_STORE_FLAGS);
-    if (spec->batch.len)
+    if (spec->unique_key.len)
+        error = supersede_on_job_update(s, op, old, head);
+    if (!error && spec->batch.len)
         error = job_batch_change_member_state(s, spec->batch, head->id, member_state_of(&old->head),
                                               member_state_of(head));
     if (error)

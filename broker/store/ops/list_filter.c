@@ -74,17 +74,6 @@ static bool head_fits(const struct op *op, const struct job_head *head)
     return op->list.state == LIST_PENDING ? !has_ended(head->state) : state_fits(op, head->state);
 }
 
-static int read_last_attempt(struct store *s, const struct job_head *head, struct attempt *ret)
-{
-    struct key k;
-    struct dec d;
-    struct slice key = key_pair(&k, head->id, head->attempts);
-    int error = row_get(s, TABLE_ATTEMPT, key, &d);
-    if (error)
-        return error;
-    return attempt_decode(&d, ret) ? 0 : store_damaged(s, TABLE_ATTEMPT, key);
-}
-
 static int failure_fits(struct list_filter *f, const struct job_head *head, bool *ret)
 {
     struct attempt last;
@@ -92,7 +81,7 @@ static int failure_fits(struct list_filter *f, const struct job_head *head, bool
     *ret = !search->failing || (job_is_failing(head) && head->failures >= search->failing);
     if (!*ret || !search->failing || !(search->since_ms || search->until_ms))
         return 0;
-    int error = read_last_attempt(f->s, head, &last);
+    int error = attempt_get(f->s, head->id, head->attempts, &last);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     *ret = end_fits(f->op, last.ended_ms);
@@ -193,7 +182,7 @@ static int record_has_words(struct list_filter *f, const struct record *r, const
                                               .args = r->args});
     if (*ret || !r->head.attempts)
         return 0;
-    int error = read_last_attempt(f->s, &r->head, &last);
+    int error = attempt_get(f->s, r->head.id, r->head.attempts, &last);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     *ret = in_job(f, (struct text_search_job){.code = last.code,

@@ -1,4 +1,4 @@
-/* ops_overdue.c: finds the jobs whose expiry or total_timeout has come.
+/* ops_overdue.c: finds the jobs whose expiry or total_timeout has come, or that are superseded.
  *
  * No table sorts these jobs by time, so that they cost no extra row. Instead, memory holds *spans*:
  * ranges of rows, each with the time at which to read it again. A new job usually just lengthens
@@ -39,6 +39,8 @@ static uint64_t deadline_of(const struct store *s, const struct job_head *head,
 {
     if (head->state != JOB_READY && head->state != JOB_SCHEDULED)
         return UINT64_MAX;
+    if (head->flags & JOB_SUPERSEDED)
+        return s->now_ms;
     uint64_t ms = total_ends_ms(head, spec); /* by the clock for delays */
     if (ms != UINT64_MAX)
         ms = s->now_ms + (ms > s->smooth_ms ? ms - s->smooth_ms : 0);

@@ -114,6 +114,9 @@ static int update_gated(struct store *s, const struct lane *lane, struct op *op,
     unique_postpone(s, present, op->update.starts, head);
     int error = gate_on_job_update(s, lane, op, present, head);
     op->update.stored = *head;
+    bool is_unstarted_unique = present->spec.unique_key.len && !(present->head.flags & JOB_STARTED);
+    if (!error && is_unstarted_unique && job_is_due(head))
+        error = supersede_previous_job(s, head, present->spec.unique_key);
     return error ? error : unique_reclaim(s, head, present->spec.unique_key);
 }
 

@@ -319,6 +319,17 @@ static void parse_batch_options(const struct trace *t, const struct command *c,
     s->in_order = s->spec.after.len > 0;
 }
 
+static void parse_group_options(const struct command *c, struct submit_text *s,
+                                struct job_text *jobs)
+{
+    s->spec.ordered = command_has_word(c, "ordered");
+    s->spec.unique_until = command_has_word(c, "until_ended");
+    for (uint32_t i = 0; i < s->count; i++) {
+        jobs[i].group = command_option(c, "group");
+        jobs[i].unique = command_option(c, "unique");
+    }
+}
+
 static void cmd_submit(struct trace *t, const struct command *c)
 {
     static struct job_text jobs[BATCH_JOBS_MAX];
@@ -354,6 +365,7 @@ static void cmd_submit(struct trace *t, const struct command *c)
     copy_text_if_given(t, text, sizeof text, command_argument(t, c, 1));
     copy_text_if_given(t, keys, sizeof keys, command_option(c, "keys"));
     s.count = parse_and_register_jobs(t, text, keys, jobs);
+    parse_group_options(c, &s, jobs);
     struct event e = event_submit(p->route, &s);
     send_event(t, &e);
 }

@@ -4,6 +4,7 @@ import msgpack
 
 from lib.cluster import Case
 from lib.main import main
+from lib.programs import wait_for
 from lib.wire import FAILED, PARKED, SNOOZED, id_text, nested
 
 HOUR = 3600000
@@ -45,6 +46,17 @@ class Unique(Case):
         self.assertEqual(list(worker.jobs(1)), [beside])
         worker.results(1, running)
         self.assertEqual(list(worker.jobs(1)), [second])
+
+    def test_a_correction_supersedes_the_version_that_waits_for_a_retry(self):
+        self.cluster.start_worker(kinds={"reindex": "grep -v broken"})
+        for group in [], ["--group=acme"]:
+            options = [f"--unique=doc{len(group)}", "--debounce=1ms", "--backoff=fixed:1h", *group]
+            broken = self.submit("reindex", '"broken"', *options)
+            wait_for(lambda: self.show(broken)["failures"], "the first version fails")
+            self.wait_state(self.submit("reindex", '"corrected"', *options), "completed")
+            old = self.wait_state(broken, "cancelled")
+            self.assertEqual((old["error"]["code"], [a["code"] for a in old["attempts"]]),
+                             ("superseded", ["exit_1"]))
 
     def test_until_ended_includes_retries_but_not_parking(self):
         until = {"unique_until": 1, "backoff_base_ms": HOUR}

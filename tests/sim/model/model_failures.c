@@ -65,7 +65,7 @@ void model_failures_on_end(struct model *m, struct known_job *j, const struct en
     j->cancel_handler = row->by_hand && j->handled ? j->handler_id : 0;
     j->discards = j->discards || slice_is(row->code, "hopeless"); /* its worker has asked for it */
     bool unwanted = slice_is(row->code, "discarded") || slice_is(row->code, "batch_failed") ||
-                    slice_is(row->code, "not_needed");
+                    slice_is(row->code, "not_needed") || slice_is(row->code, "superseded");
     if (row->state == JOB_CANCELLED && !row->by_hand && !unwanted)
         check_and_settle_final_failure(m, j, true);
     else if (j->handles_cancel && j->state != JOB_PARKED && row->state != JOB_COMPLETED &&

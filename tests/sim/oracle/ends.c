@@ -13,7 +13,7 @@ static bool is_end_explained(const struct oracle *o, const struct seen_job *j, u
         return true;
     if (state == JOB_CANCELLED)
         return may_have_received_order(j, CANCEL) || has_reported(j, OUTCOME_DISCARDED) ||
-               m->after.len || (m->discard_failed && may_be_parked(j));
+               m->after.len || (m->discard_failed && may_be_parked(j)) || may_be_superseded(j);
     if (state == JOB_EXPIRED)
         return m->expires_in_ms && !j->never_expires;
     return j->run || m->total_timeout_ms; /* it may have been parked before its newest run */

@@ -45,6 +45,7 @@ struct origin {
     uint64_t id;         /* of the job that it has created; 0: none, or not known */
     uint64_t acked_id;
     bool acked, ordered, skip_parked;
+    bool gives_way;  /* a newer job with its unique key may supersede it */
     bool repeated;   /* another one has the same args and idempotency key */
     unsigned orders; /* a bit of enum order for each sort whose filter may have matched it */
 };
@@ -208,6 +209,7 @@ bool has_reported(const struct seen_job *j, enum outcome outcome);
 
 /* Whether the job may have been parked since its newest run began. */
 bool may_be_parked(const struct seen_job *j);
+bool may_be_superseded(const struct seen_job *j);
 void check_retry_is_allowed(const struct oracle *o, const struct start *start);
 void check_attempts_and_start_time(const struct oracle *o, const struct start *start);
 

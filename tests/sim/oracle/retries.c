@@ -47,6 +47,15 @@ bool may_be_parked(const struct seen_job *j)
     return r && (!r->counted || r->outcome == OUTCOME_PARKED || r->attempt >= m->max_attempts);
 }
 
+/* The broker may have timed out a run that has not reported. */
+bool may_be_superseded(const struct seen_job *j)
+{
+    const struct seen_run *r = j->run;
+    return j->origin && j->origin->gives_way && r &&
+           (!r->counted || r->outcome == OUTCOME_FAILED || r->outcome == OUTCOME_TIMEOUT ||
+            r->detail.failed);
+}
+
 void check_retry_is_allowed(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;

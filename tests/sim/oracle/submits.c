@@ -61,6 +61,7 @@ void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit
                             .group = copy_to_arena(o, own_group ? unique : group),
                             .arrived_ms = now_ms(o),
                             .ordered = m->ordered || own_group,
+                            .gives_way = unique.len && (own_group || !m->ordered),
                             .skip_parked = m->skip_parked || own_group};
         register_submitted_job(o, &all[i]);
     }

@@ -6,7 +6,7 @@ static bool may_have_ended(const struct oracle *o, const struct seen_job *j)
     const struct msg_submit *m = j->origin->options;
     return has_reported(j, OUTCOME_COMPLETED) || has_reported(j, OUTCOME_DISCARDED) ||
            may_have_received_order(j, CANCEL | DELETE) || m->expires_in_ms || m->after.len ||
-           o->defaults_set || (m->discard_failed && may_be_parked(j));
+           o->defaults_set || (m->discard_failed && may_be_parked(j)) || may_be_superseded(j);
 }
 
 static bool may_have_parked(const struct oracle *o, const struct seen_job *j)
