@@ -8,6 +8,8 @@
 /* Notifies the schedule that a parked job of it is alive again: the job was retried, or its last
  * worker reported after all. */
 void run_revived(struct core *core, struct slice schedule, uint64_t id);
+/* Notifies the schedule, if the job has one, that a cancelled run has stopped. */
+void schedule_run_stopped(struct core *core, uint64_t id);
 /* Submits the on_failure handler of a job that has failed for good. Call this before appending the
  * job's own change, since the store copies the args from it. Returns false if the handler needs a
  * new lane and none can be created, as at LANES_MAX. `stopping`: the job is cancelled while it may

@@ -12,7 +12,7 @@ static void notify_job_ended(struct core *core, const struct job *job, const str
     if (core->waiters.count > 0)
         waiters_job_ended(core, end->id);
     if (job->head.flags & JOB_SCHEDULE)
-        run_ended(core, end->id);
+        run_ended(core, job);
 }
 
 static void place_or_forget_stored_job(struct core *core, struct job *job, const struct op *op)
@@ -27,6 +27,8 @@ static void place_or_forget_stored_job(struct core *core, struct job *job, const
             job_set_args(job, op->memory, r->args, r->checkpoint);
         window_place(core, job);
     } else if (job->head.state == JOB_SCHEDULED) {
+        if (job->head.flags & JOB_SCHEDULE)
+            run_delayed(core, job->head.id);
         due_place(core, job);
     } else {
         struct done_row row = {
@@ -44,7 +46,7 @@ static void place_or_forget_stored_job(struct core *core, struct job *job, const
 static void forget_deleted_job(struct core *core, struct job *job)
 {
     if (job->head.flags & JOB_SCHEDULE)
-        run_ended(core, job->head.id);
+        run_ended(core, job);
     job_forget(core, job);
 }
 

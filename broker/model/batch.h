@@ -577,9 +577,11 @@ struct boot {
         bool paused;
         uint64_t through_ms; /* nominal times up to this one are judged or not owed */
         uint64_t waiting_ms; /* the one that waits for the end of a run; 0: none */
+        uint8_t waiting_reason;
         struct slice name, source, definition;
-        uint64_t *runs; /* IDs of its unfinished jobs */
+        uint64_t *runs; /* IDs of its unfinished jobs, and of cancelled ones, which may still run */
         uint32_t run_count;
+        bool has_delayed_run, has_cancelled_run;
         struct ledger_row last, missed; /* as in struct schedule_state */
         const struct schedule_def *def; /* the parsed definition, added by whoever can parse it */
     } * schedules;

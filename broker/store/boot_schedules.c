@@ -2,39 +2,49 @@
 #include "broker/store/boot.h"
 #include "broker/store/tables/meta.h"
 
-/* Whether a run is waiting or running. For the overlap rules, a parked run has ended. */
-static int is_alive(struct store *s, uint64_t id, bool *ret)
+/* Returns MUSTER_ENOTFOUND if the job is no longer kept. */
+static int read_state(struct store *s, uint64_t id, uint8_t *ret)
 {
     struct record r;
+    struct history_peek ended;
     int error = job_get(s, id, &r);
-    *ret = !error && (r.head.state == JOB_SCHEDULED || r.head.state == JOB_READY);
-    return error == MUSTER_ENOTFOUND ? 0 : error;
-}
-
-static int copy_runs(struct store *s, struct page *page, struct slice runs,
-                     struct boot_schedule *to)
-{
-    uint64_t *ids = runs.len ? page_alloc(page, runs.len) : NULL;
-    int error = runs.len && !ids ? store_nomem(s) : 0;
-    for (size_t i = 0; i < runs.len / 8 && !error; i++) {
-        bool alive;
-        uint64_t id = slice_u64_at(runs, i);
-        error = is_alive(s, id, &alive);
-        if (!error && alive)
-            ids[to->run_count++] = id;
-    }
-    to->runs = ids;
+    if (!error)
+        *ret = r.head.state;
+    else if (error == MUSTER_ENOTFOUND && (error = history_peek_id(s, id, &ended)) == 0)
+        *ret = ended.state;
     return error;
 }
 
-/* Clears *waiting_ms if that time no longer waits. The state may be outdated: its run may have been
+/* For the overlap rules, a parked run has ended. A cancelled one may not have stopped yet. */
+static int copy_runs(struct store *s, struct page *page, struct slice runs,
+                     struct boot_schedule *to)
+{
+    to->runs = runs.len ? page_alloc(page, runs.len) : NULL;
+    if (runs.len && !to->runs)
+        return store_nomem(s);
+    for (size_t i = 0; i < runs.len / 8; i++) {
+        uint8_t state = JOB_COMPLETED;
+        uint64_t id = slice_u64_at(runs, i);
+        int error = read_state(s, id, &state);
+        if (error && error != MUSTER_ENOTFOUND)
+            return error;
+        if (state == JOB_SCHEDULED || state == JOB_READY || state == JOB_CANCELLED)
+            to->runs[to->run_count++] = id;
+        to->has_delayed_run |= state == JOB_SCHEDULED;
+        to->has_cancelled_run |= state == JOB_CANCELLED;
+    }
+    return 0;
+}
+
+/* Clears the waiting time if it no longer waits. The state may be outdated: its run may have been
  * submitted since, or its ledger row was refused. */
-static int still_waits(struct store *s, uint32_t number, uint64_t *waiting_ms)
+static int read_waiting_row(struct store *s, struct boot_schedule *to)
 {
     struct ledger_row row = {0};
-    int error = *waiting_ms ? ledger_get(s, number, *waiting_ms, &row) : 0;
+    int error = to->waiting_ms ? ledger_get(s, to->number, to->waiting_ms, &row) : 0;
     if (error == MUSTER_ENOTFOUND || row.verdict != VERDICT_WAITING)
-        *waiting_ms = 0;
+        to->waiting_ms = 0;
+    to->waiting_reason = row.reason;
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
@@ -60,7 +70,7 @@ static int read_one(struct store *s, struct page *page, const struct cursor *c,
                                  .definition = page_copy(page, r.definition),
                                  .last = state.last,
                                  .missed = state.missed};
-    error = still_waits(s, number, &to->waiting_ms);
+    error = read_waiting_row(s, to);
     return error ? error : copy_runs(s, page, state.runs, to);
 }
 

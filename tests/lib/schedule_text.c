@@ -41,6 +41,7 @@ bool schedule_text_read(struct slice bytes, struct schedule_def *ret)
                                  .queue = TEXT_AT(bytes, queue),
                                  .kind = TEXT_AT(bytes, kind),
                                  .args = TEXT_AT(bytes, args),
+                                 .group = TEXT_AT(bytes, group),
                                  .asked = {.priority = t.priority,
                                            .delay_ms = t.delay_ms,
                                            .expires_in_ms = t.expires_in_ms,
@@ -51,6 +52,8 @@ bool schedule_text_read(struct slice bytes, struct schedule_def *ret)
                                  .window_ms = t.window_ms,
                                  .jitter_ms = t.jitter_ms,
                                  .paused = t.paused};
+    ret->asked.spec.on_failure = TEXT_AT(bytes, on_failure);
+    ret->asked.spec.discard_failed = t.discard_failed;
     ret->asked.said = job_request_non_default_bits(&ret->asked);
     return ret->name.len > 0;
 }

@@ -6,10 +6,10 @@
 #include "broker/model/schedule_def.h"
 
 struct schedule_text {
-    char name[32], cron[32], queue[16], kind[16], args[32];
+    char name[32], cron[32], queue[16], kind[16], args[32], group[16], on_failure[16];
     uint64_t every_s, offset_s, delay_ms, expires_in_ms, window_ms, jitter_ms;
     uint8_t priority, overlap, catch_up;
-    bool paused, ignore_started;
+    bool paused, ignore_started, discard_failed;
     uint32_t salt; /* makes the definition different without changing when it is due */
 };
 

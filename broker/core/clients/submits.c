@@ -239,7 +239,8 @@ void submit_own(struct core *core, const struct own_job *job)
     op->submit.lane = job->lane->number;
     op->submit.count = 1;
     op->submit.priority = job->priority;
-    op->submit.flags = job->verdict ? JOB_SCHEDULE : 0;
+    if (job->verdict)
+        op->submit.flags = JOB_SCHEDULE | (job->verdict->row.reason == REASON_DUE ? 0 : JOB_MANUAL);
     op->submit.first_id = job->id;
     op->submit.created_ms = op->submit.due_ms = core->wall_ms;
     op->submit.state = JOB_READY;

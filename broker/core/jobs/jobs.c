@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "broker/core/hooks.h"
 #include "broker/core/jobs/inner.h"
 #include "broker/model/bug.h"
 
@@ -177,10 +178,12 @@ void job_stopped(struct core *core, struct job *job, const struct run_end *end)
         op->stopped.log = logged ? end->log : SLICE_EMPTY;
         op->stopped.log_bytes = logged ? end->log_bytes : 0;
     }
-    if (job->changes == 0)
-        job_forget(core, job);
-    else
-        job_unplace(core, job);
+    uint64_t id = job->head.id;
+    job_unplace(core, job);
+    if (job->changes > 0)
+        return;
+    job_forget(core, job);
+    schedule_run_stopped(core, id);
 }
 
 struct job_spec *spec_take(struct core *core, const struct job_spec *like)

@@ -1,5 +1,5 @@
 /* runs.c: unfinished runs of schedules, which `overlap` depends on. A parked run counts as
- * ended. */
+ * ended, and a cancelled one only once it has stopped. */
 #include <stdlib.h>
 
 #include "broker/core/hooks.h"
@@ -33,12 +33,13 @@ void run_drop(struct core *core, struct schedule *s, uint64_t id)
         idmap_remove(&core->schedules.runs, id);
         break;
     }
+    s->may_have_failed = s->may_have_failed && s->run_count > 0;
 }
 
 void run_remove(struct core *core, struct schedule *s, uint64_t id)
 {
     run_drop(core, s, id);
-    if (s->run_count == 0 && s->waiting_ms)
+    if (s->waiting_ms)
         fire_waiting(core, s);
 }
 
@@ -77,11 +78,42 @@ void run_revived(struct core *core, struct slice schedule, uint64_t id)
     op->schedule_state.run_count = s->run_count;
 }
 
-void run_ended(struct core *core, uint64_t id)
+/* After a start of the broker, a cancelled run may go on at a worker that has not reported yet. */
+static void remove_unless_unreported(struct core *core, struct schedule *s, uint64_t id)
+{
+    if (core_knows_runs(core) || s->def.ignore_started) {
+        run_remove(core, s, id);
+        return;
+    }
+    s->has_unreported = true;
+    schedule_revisit(core, s);
+}
+
+void run_ended(struct core *core, const struct job *job)
+{
+    struct schedule *s = idmap_get(&core->schedules.runs, job->head.id);
+    if (!s || job->place == PLACE_STOPPING)
+        return;
+    if (job->head.state == JOB_CANCELLED)
+        remove_unless_unreported(core, s, job->head.id);
+    else
+        run_remove(core, s, job->head.id);
+}
+
+void schedule_run_stopped(struct core *core, uint64_t id)
 {
     struct schedule *s = idmap_get(&core->schedules.runs, id);
     if (s)
         run_remove(core, s, id);
+}
+
+void run_delayed(struct core *core, uint64_t id)
+{
+    struct schedule *s = idmap_get(&core->schedules.runs, id);
+    if (!s)
+        return;
+    s->may_have_failed = true;
+    fire_waiting(core, s);
 }
 
 /* ---- reading the runs that matter for overlap ---- */
@@ -93,6 +125,35 @@ static void read_runs(struct core *core, struct schedule *s, const struct fire_i
     request_reread_jobs(core, &like, false, s->runs, s->run_count);
     s->reading = true;
     s->held = *item;
+    s->held.runs = NULL;
+}
+
+void runs_review(struct core *core, struct schedule *s)
+{
+    if (s->reading)
+        schedule_revisit(core, s);
+    else
+        read_runs(core, s, &(struct fire_item){0});
+}
+
+void runs_load(struct core *core, struct schedule *s, const struct op *read)
+{
+    s->has_unreported = false;
+    for (uint32_t i = 0; i < read->jobs.count; i++) {
+        const struct job_view *view = &read->jobs.views[i];
+        bool is_run = idmap_get(&core->schedules.runs, view->id) == s;
+        if (is_run && !job_find(core, view->id) && !job_from_view(core, view))
+            remove_unless_unreported(core, s, view->id);
+    }
+}
+
+bool runs_await_reports(struct core *core, struct schedule *s)
+{
+    if (s->has_unreported && core_knows_runs(core))
+        runs_review(core, s);
+    else if (s->has_unreported)
+        schedule_revisit(core, s);
+    return s->has_unreported;
 }
 
 /* Whether some runs are not in memory yet. */
@@ -129,7 +190,7 @@ bool runs_read_row(struct core *core, struct schedule *s, const struct fire_item
     return true;
 }
 
-/* The ledger was searched for a run that would cancel others, and its queue for room. */
+/* The ledger was searched for a run that would replace others, and its queue for room. */
 void on_stored_ledger(struct core *core, struct op *op)
 {
     const struct request *r = op->owner;
@@ -144,7 +205,7 @@ void on_stored_ledger(struct core *core, struct op *op)
 bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *item)
 {
     bool any = false;
-    if (!s->may_expire || item->overlap == OVERLAP_ALLOW || s->run_count == 0)
+    if (!s->may_expire || s->run_count == 0)
         return false;
     if (reading_runs(core, s, item))
         return true;
@@ -158,10 +219,11 @@ bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *
     return any;
 }
 
-/* A job in doubt counts as started, because one run too many does less harm than a skipped one. */
-static bool has_started(const struct job *job)
+/* A job in doubt may be at a worker. An unsent one may still go back to its group's line. */
+static bool may_be_at_worker(const struct job *job)
 {
-    return job->head.attempts > 0 || job->place == PLACE_OUT || job->place == PLACE_DOUBT;
+    return (job->place == PLACE_OUT && !job->unsent) || job->place == PLACE_DOUBT ||
+           job->place == PLACE_STOPPING;
 }
 
 bool runs_drop_started(struct core *core, struct schedule *s, const struct fire_item *item)
@@ -172,17 +234,68 @@ bool runs_drop_started(struct core *core, struct schedule *s, const struct fire_
         return true;
     for (uint32_t i = s->run_count; i-- > 0;) {
         const struct job *job = job_find(core, s->runs[i]);
-        if (job && has_started(job))
+        if (job && (job->head.attempts > 0 || may_be_at_worker(job)))
             run_remove(core, s, job->head.id);
     }
     return s->unstored > 0; /* a run that had waited under queue_one was just submitted */
+}
+
+/* ---- making way for a new run ---- */
+
+bool runs_are_at_workers(const struct core *core, const struct schedule *s)
+{
+    for (uint32_t i = 0; i < s->run_count; i++) {
+        const struct job *job = job_find(core, s->runs[i]);
+        if (job && may_be_at_worker(job))
+            return true;
+    }
+    return false;
+}
+
+bool runs_may_await_retries(const struct schedule *s)
+{
+    return s->run_count > 0 && s->may_have_failed && !s->def.ignore_started;
+}
+
+static bool gives_way(const struct job_view *view)
+{
+    return !(view->head.flags & JOB_MANUAL) && view->attempt_count > 0 &&
+           job_only_awaits_retry(&view->head, &view->attempts[view->attempt_count - 1],
+                                 view->checkpoint.len > 0);
+}
+
+/* Returns NULL unless the view is of a run of this schedule, and is still up to date. */
+static struct job *run_of_view(const struct core *core, const struct schedule *s,
+                               const struct job_view *view)
+{
+    struct job *job = job_find(core, view->id);
+    return job && job->changes == 0 && idmap_get(&core->schedules.runs, view->id) == s ? job : NULL;
+}
+
+bool runs_only_await_retries(const struct core *core, const struct schedule *s,
+                             const struct op *read)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < read->jobs.count; i++)
+        count += run_of_view(core, s, &read->jobs.views[i]) && gives_way(&read->jobs.views[i]);
+    return runs_may_await_retries(s) && count == s->run_count;
+}
+
+void runs_park(struct core *core, const struct schedule *s, const struct op *read)
+{
+    for (uint32_t i = 0; i < read->jobs.count; i++) {
+        const struct job_view *view = &read->jobs.views[i];
+        struct job *job = run_of_view(core, s, view);
+        if (job)
+            change_forgo_retry(core, job, view->code, view->message);
+    }
 }
 
 void runs_cancel(struct core *core, struct schedule *s)
 {
     for (uint32_t i = 0; i < s->run_count; i++) {
         struct job *job = job_find(core, s->runs[i]);
-        if (job)
+        if (job && job->head.state != JOB_CANCELLED)
             cancel_job(core, job);
     }
 }

@@ -420,6 +420,9 @@ static void boot_one(struct core *core, const struct boot_schedule *from)
     s->paused = from->paused;
     s->through_ms = s->kept_ms = from->through_ms;
     s->waiting_ms = from->waiting_ms;
+    s->waiting_reason = from->waiting_reason;
+    s->may_have_failed = from->has_delayed_run;
+    s->has_unreported = from->has_cancelled_run;
     s->last = from->last;
     s->missed = from->missed;
     s->may_expire =
@@ -427,8 +430,8 @@ static void boot_one(struct core *core, const struct boot_schedule *from)
     for (uint32_t i = 0; i < from->run_count; i++)
         if (run_add(core, s, from->runs[i]) != 0)
             core_fail(core, "out of memory for a schedule");
-    if (s->waiting_ms && s->run_count == 0 && !s->paused)
-        list_push_back(&core->schedules.waiting, &s->waiting_link);
+    if (s->waiting_ms || s->has_unreported)
+        schedule_revisit(core, s);
 }
 
 void schedules_boot(struct core *core, const struct boot *boot)

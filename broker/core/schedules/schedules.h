@@ -10,17 +10,19 @@
 #include "proto/base/map.h"
 
 struct core;
+struct op;
 
 /* A nominal time to be judged. */
 struct fire_item {
     uint64_t nominal_ms, previous_ms, first_ms;
     uint32_t count;
-    uint8_t ask;     /* enum fire_ask */
-    uint8_t overlap; /* enum overlap */
-    uint8_t reason;  /* enum fire_reason of a run */
-    uint8_t over;    /* bits of enum fire_verdict: rows that it may replace */
-    bool chained;    /* it is the next time; otherwise a backfill or trigger */
-    bool replaces;   /* earlier runs were cancelled for it */
+    uint8_t ask;           /* enum fire_ask */
+    uint8_t overlap;       /* enum overlap */
+    uint8_t reason;        /* enum fire_reason of a run */
+    uint8_t over;          /* bits of enum fire_verdict: rows that it may replace */
+    bool chained;          /* it is the next time; otherwise a backfill or trigger */
+    bool replaces;         /* earlier runs were ended for it */
+    const struct op *runs; /* the OP_JOBS that has just read those runs, or NULL */
 };
 
 struct schedule {
@@ -50,12 +52,15 @@ struct schedule {
     uint64_t *runs; /* ids; also in core->schedule_runs */
     uint32_t run_count, run_cap;
     bool may_expire;          /* some of them may be expired */
+    bool may_have_failed;     /* some of them may wait for a retry */
+    bool has_unreported;      /* a cancelled one may go on at a worker that has not reported yet */
     uint64_t waiting_ms;      /* a nominal time that waits for them to end; 0: none */
-    struct list waiting_link; /* in core->schedules_waiting: it could run now */
+    uint8_t waiting_reason;   /* its enum fire_reason */
+    struct list waiting_link; /* in core->schedules.waiting */
     bool waiting_sent;        /* its job is being stored */
-    bool reading;             /* its runs are being read; then `held` is judged */
+    bool reading;             /* its runs are being read; then `held` is judged, if it has a time */
     struct fire_item held;
-    uint64_t looked_ms;  /* cancel_old: the time searched for in the ledger, */
+    uint64_t looked_ms;  /* to replace runs: the time searched for in the ledger, */
     bool looked_has_row; /* whether it was found, */
     bool looked_full;    /* and whether the queue accepts no jobs */
     uint64_t known_ms;   /* a backfill judged while nobody waited; whoever asks next is told */
@@ -66,7 +71,7 @@ struct schedule_set {
     struct idmap by_number, by_revision;
     struct list all;     /* by revision, deleted ones too */
     struct list deleted; /* by revision */
-    struct list waiting; /* waiting runs that could start */
+    struct list waiting; /* those that fire_waiting() is to try again */
     struct list polls;   /* SCHEDULES that wait for changes */
     struct idmap runs;   /* job id -> struct schedule */
     uint64_t revision;   /* the highest */

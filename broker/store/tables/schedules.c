@@ -174,9 +174,9 @@ static int update_missed(struct store *s, uint32_t number, const struct ledger_r
     return 0;
 }
 
-static int put_verdict(struct store *s, struct verdict_op *v, const struct ledger_row *row,
-                       struct schedule_state *state)
+static int put_verdict(struct store *s, struct verdict_op *v, struct schedule_state *state)
 {
+    const struct ledger_row *row = &v->row;
     int error = ledger_complete_state(s, v->schedule, state);
     error = error ? error : ledger_put(s, v->schedule, row);
     error = error ? error : update_missed(s, v->schedule, row, &state->missed);
@@ -216,10 +216,7 @@ int verdict_carry_out(struct store *s, struct verdict_op *v, int *ret_result)
         *ret_result = MUSTER_EINUSE;
         return pass_by(s, v, &state, &found);
     }
-    struct ledger_row row = v->row;
-    if (!error && found.verdict == VERDICT_WAITING && row.verdict == VERDICT_FIRED)
-        row.reason = found.reason; /* the waiting row has the reason for this run */
-    return put_verdict(s, v, &row, &state);
+    return put_verdict(s, v, &state);
 }
 
 int verdict_queue_full(struct store *s, struct verdict_op *fired, int *ret_result)

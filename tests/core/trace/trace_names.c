@@ -52,7 +52,7 @@ struct named_job *trace_find_or_add_job(struct trace *t, const char *name)
 
 uint64_t trace_parse_id_and_run(struct trace *t, const char *text, uint32_t *ret_run)
 {
-    const char *dot = strchr(text, '.');
+    const char *dot = strrchr(text, '.'); /* the name of a triggered run has one, too */
     const struct named_job *j = find_job(t, text, dot ? (size_t)(dot - text) : strlen(text));
     if (*text == '#') { /* an id that was never issued, or not by this broker */
         *ret_run = dot ? (uint32_t)trace_parse_number(t, dot + 1) : 1;

@@ -82,6 +82,9 @@ static void parse_schedule_options(const struct trace *t, const struct command *
     copy_text_if_given(t, to->cron, sizeof to->cron, command_option(c, "cron"));
     copy_text_if_given(t, to->queue, sizeof to->queue, command_option(c, "queue"));
     copy_text_if_given(t, to->kind, sizeof to->kind, command_option(c, "kind"));
+    copy_text_if_given(t, to->group, sizeof to->group, command_option(c, "group"));
+    copy_text_if_given(t, to->on_failure, sizeof to->on_failure, command_option(c, "on_failure"));
+    to->discard_failed = command_has_word(c, "discard_failed");
     to->delay_ms = command_duration_option(t, c, "delay", 0);
     to->expires_in_ms = command_duration_option(t, c, "expires", 0);
     to->window_ms = command_duration_option(t, c, "window", to->window_ms);

@@ -157,8 +157,6 @@ static int judge(struct mschedule *s, const struct verdict_op *v)
     if (stands)
         return MUSTER_EINUSE;
     struct ledger_row row = v->row;
-    if (found->judged_ms && found->verdict == VERDICT_WAITING)
-        row.reason = found->reason;
     if (v->chained || (s->last.judged_ms && s->last.nominal_ms == row.nominal_ms))
         s->last = row;
     s->rows[at] = row;
