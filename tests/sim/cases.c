@@ -1,5 +1,5 @@
-/* cases.c: counts what each commit has done to jobs with steps, and what becomes of failing
- * workers, for the summary. It checks nothing. */
+/* cases.c: counts the situations of cases.def that each commit and each worker has reached,
+ * for the summary. It checks nothing. */
 #include "tests/sim/cases.h"
 
 #include "broker/core/jobs/inner.h"
@@ -49,7 +49,17 @@ static void count_submit_cases(const struct op *op)
 {
     COUNT_CASE(call_submitted,
                op->submit.max_waiting && op->submit.spec->batch.len > JOB_ID_TEXT_BYTES);
+    COUNT_CASE(grouped_run, op->submit.verdict && op->submit.stored_flags &&
+                                op->submit.stored_flags[0] & JOB_BLOCKED);
     COUNT_CASE(handler_blocked, op->submit.failed.id && job_keys_exist(&op->submit.job_keys));
+}
+
+static void count_end_cases(const struct batch *b, const struct op *op)
+{
+    const struct op *next = op + 1 < b->ops + b->op_count ? op + 1 : op;
+    COUNT_CASE(superseded, slice_is(op->end.rows->code, "superseded"));
+    COUNT_CASE(waited_to_stop, op->end.rows->by_hand && next->type == OP_VERDICT &&
+                                   next->verdict.verdict->row.verdict == VERDICT_WAITING);
 }
 
 static void count_step_cases(const struct batch *b, const struct op *op, bool crashes)
@@ -74,11 +84,14 @@ void cases_count_batch(const struct batch *b, bool crashes)
             count_step_cases(b, op, crashes);
         if (op->type == OP_SUBMIT && op->result == 0)
             count_submit_cases(op);
+        if (op->type == OP_END)
+            count_end_cases(b, op);
         if (op->type != OP_UPDATE)
             continue;
         world.tally.features[FEATURE_framework_retries] +=
             op->update.attempt && slice_is(op->update.attempt->code, RETRIED_CODE);
         const struct job_head *asked = &op->update.head, *stored = &op->update.stored;
+        COUNT_CASE(gave_way, asked->state == JOB_PARKED && !op->update.attempt);
         COUNT_CASE(closed_before_snooze,
                    is_snooze(op) && stored->id && stored->due_ms < asked->due_ms);
         COUNT_CASE(unreported, asked->flags & JOB_STEPS && op->update.attempt &&

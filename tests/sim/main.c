@@ -155,7 +155,7 @@ static bool print_summary_and_check_coverage(const struct tally *t)
     };
     bool all = print_and_check_counts("faults", t->faults, faults, FAULT_KINDS);
     all = print_and_check_counts("features", t->features, features, FEATURES) && all;
-    all = print_and_check_counts("failing workers", t->cases, cases, FIRST_STEP_CASE) && all;
+    all = print_and_check_counts("cases", t->cases, cases, FIRST_STEP_CASE) && all;
     all = print_and_check_counts("steps", t->cases + FIRST_STEP_CASE, cases + FIRST_STEP_CASE,
                                  FIRST_RARE_CASE - FIRST_STEP_CASE) &&
           all;

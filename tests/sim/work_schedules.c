@@ -5,9 +5,10 @@
 #include "tests/sim/library.h"
 #include "tests/sim/work.h"
 
-#define SCHEDULES    3
-#define FIRES_MOST   3
-#define LEDGER_LIMIT 500
+#define SCHEDULES       3
+#define FIRES_MOST      3
+#define LEDGER_LIMIT    500
+#define LONG_BACKOFF_MS 6000 /* longer than any interval */
 
 static const char *const names[SCHEDULES] = {"s0", "s1", "s2"};
 
@@ -52,7 +53,9 @@ static void put_random_schedule(struct process *client)
     s.delay_ms = chance(10) ? 700 : 0;
     s.paused = chance(8);
     s.max_attempts = 1 + random_below(3);
-    s.backoff_base_ms = s.backoff_cap_ms = world.plan.pace_ms;
+    s.backoff_base_ms = s.backoff_cap_ms = chance(50) ? world.plan.pace_ms : LONG_BACKOFF_MS;
+    if (USES(groups) && chance(50))
+        s.group_key = slice_str(group_names[random_index(NAMES)]);
     buf_init(&bytes, FRAME_OVERHEAD_BYTES);
     if (wire_encode_schedule(&bytes, &s) != 0)
         fail_seed("simulator", "out of memory");

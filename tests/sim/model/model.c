@@ -14,6 +14,7 @@
 #include "tests/sim/model/model_history.h"
 #include "tests/sim/model/model_kinds.h"
 #include "tests/sim/model/model_lifetime.h"
+#include "tests/sim/model/model_retries.h"
 #include "tests/sim/model/model_schedules.h"
 #include "tests/sim/model/model_steps.h"
 
@@ -274,6 +275,7 @@ static void on_update_committed(struct model *m, const struct op *op)
     track_give_backs_and_failures(j, op);
     if (op->update.attempt && op->update.attempt->outcome == ATTEMPT_TIMEOUT)
         j->timeout_ms = 0; /* a clock may have jumped; the oracle judges whether it is too early */
+    model_retries_on_update(m, j, op);
     if ((j->state == JOB_PARKED) != (h->state == JOB_PARKED))
         model_set_overlap_by_parking(m, j, h->state == JOB_PARKED);
     model_failures_on_update(m, j, h);
@@ -291,6 +293,8 @@ static void record_committed_checkpoint(const struct model *m, const struct chec
     if (!j)
         return;
     uint32_t value = model_checkpoint_value(c->run, c->number);
+    j->retry.may_have_checkpoint = true;
+    j->retry.has_checkpoint |= c->known;
     if (c->known && value != j->committed_checkpoint)
         j->advanced = true;
     if (value > j->committed_checkpoint)
@@ -307,6 +311,7 @@ static void on_end_committed(struct model *m, const struct end_row *row)
     if (row->state == JOB_COMPLETED && (j->reported_run != row->run || j->granted_run != row->run))
         model_fail("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
                    j->granted_run, j->reported_run);
+    model_retries_on_end(m, j, row);
     model_failures_on_end(m, j, row);
     model_check_and_unlist_ended(m, j, row);
     model_batches_on_end(m, j, row);
@@ -361,6 +366,7 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
         }
     }
     model_failures_check_commit(m);
+    model_check_no_run_is_owed(m);
     model_flow_finish_batch(m, b);
     model_kinds_check_batch(m, b);
 }

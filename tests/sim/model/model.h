@@ -88,6 +88,19 @@ struct known_job {
         uint8_t scope;
         uint64_t asked_ms, ms;
     } hold;
+    /* model_retries.c */
+    struct known_retry {
+        bool failed;              /* its last change was a failure that is to be retried */
+        bool has_checkpoint;      /* the store has certainly accepted one */
+        bool may_have_checkpoint; /* a run has reported one */
+        bool seen_idle;           /* the broker has been idle since its last change */
+        bool had_steps;           /* at its last change; a signal may add one later */
+        bool may_be_overtaken;    /* a newer job with its unique key has been due */
+        bool overtaken;           /* such a job has started */
+        bool may_be_superseded, must_be_superseded;
+    } retry;
+    bool manual;                     /* a run that was triggered or backfilled */
+    uint64_t alone_at, cancelled_at; /* when a run was fired to be alone, and cancelled, or 0 */
     /* model_failures.c */
     int handler;   /* the number of the failure handler's kind, or NO_NAME */
     bool discards; /* on its last failure, the job is discarded instead of parked */
@@ -183,7 +196,8 @@ struct model {
     } lanes[MODEL_LANES];
     struct known_limits limits;
     struct known_job
-        *holders[NAMES][NAMES][NAMES]; /* the job that has a unique key of a queue and kind */
+        *holders[NAMES][NAMES][NAMES];     /* the job that has a unique key of a queue and kind */
+    bool key_revived[NAMES][NAMES][NAMES]; /* a parked job with this key was retried */
     struct group_state groups[NAMES][GROUP_NAMES]; /* as stored, and recounted */
     uint64_t group_changed_ms[NAMES][GROUP_NAMES]; /* when one of its jobs last changed */
     uint64_t runs_unknown_ms; /* the latest time at which the core did not know which jobs run */

@@ -8,6 +8,7 @@
 #include "broker/store/tables/record.h"
 #include "proto/base/compare.h"
 #include "tests/sim/model/model_batches.h"
+#include "tests/sim/model/model_retries.h"
 
 /* The most commits in a row that may look for jobs to unblock and find none. Each may clear the
  * agenda of one group or batch; more than that means that the broker is polling. */
@@ -92,6 +93,7 @@ static void check_and_record_job_state(struct model *m, struct known_job *j, uin
     j->blocked = flags & JOB_BLOCKED && !j->awaits;
     if (j->blocked && (state != JOB_SCHEDULED || (j->group == NO_NAME && !j->own_group)))
         model_fail("job %s is blocked, and %s", j->args, job_state_name(state));
+    model_retries_on_job_changed(m, j);
 }
 
 /* ---- submits ---- */
@@ -115,7 +117,8 @@ static void acquire_unique_key(struct model *m, struct known_job *j)
 {
     struct known_job **holder = &m->holders[j->queue][j->kind][j->unique];
     const struct known_job *h = *holder;
-    if (holds_unique_key(m, h) && (j->unique == UNIQUE_ENDED || !h->start_stored))
+    if (holds_unique_key(m, h) && !h->retry.may_be_overtaken &&
+        (j->unique == UNIQUE_ENDED || !h->start_stored))
         model_fail("job %s is new, and %s has its unique key", j->args, h->args);
     *holder = j;
     if (j->unique == UNIQUE_DEBOUNCED)
@@ -160,6 +163,8 @@ void model_flow_on_merge(struct model *m, struct known_job *j, const struct op *
     if (j->ended || j->state == JOB_PARKED || expired)
         model_fail("a submit is merged into job %s, which is %s", j->args,
                    expired ? "expired" : job_state_name(j->state));
+    if (j->retry.overtaken || j->retry.must_be_superseded)
+        model_fail("a submit is merged into job %s, which a newer one has replaced", j->args);
     j->owed = unique != UNIQUE_ENDED;
     if (unique != UNIQUE_DEBOUNCED)
         return;

@@ -8,6 +8,7 @@
 #include "broker/core/state.h"
 #include "proto/base/err.h"
 #include "proto/wire/wire.h"
+#include "tests/sim/model/model_retries.h"
 
 static unsigned long long ull(uint64_t value)
 {
@@ -75,6 +76,7 @@ void model_on_schedule_committed(struct model *m, const struct op *op)
         s = add_schedule(m, number);
     snprintf(s->name, sizeof s->name, "%.*s", SLICE_FMT(def.name));
     s->overlap = (uint8_t)def.overlap;
+    s->group = def.group_key.len ? def.group_key.data[1] - '0' : NO_NAME;
 }
 
 void model_on_schedule_state_committed(struct model *m, const struct op *op)
@@ -97,12 +99,15 @@ static uint32_t count_live_runs(const struct model *m, uint32_t number)
     return alive;
 }
 
+static bool must_run_alone(const struct known_schedule *s, const struct verdict_op *v)
+{
+    return v->over & 1u << VERDICT_WAITING || (v->chained && s->overlap != OVERLAP_ALLOW);
+}
+
 static void check_no_overlap(const struct model *m, const struct known_schedule *s,
                              const struct verdict_op *v)
 {
-    bool waited = v->over & 1u << VERDICT_WAITING;
-    bool alone = waited || (v->chained && s->overlap != OVERLAP_ALLOW);
-    if (alone && count_live_runs(m, s->number) > 0)
+    if (must_run_alone(s, v) && count_live_runs(m, s->number) > 0)
         model_fail("schedule %s: %llu is fired, and a run before it has not ended", s->name,
                    ull(v->row.nominal_ms));
 }
@@ -115,8 +120,10 @@ static void check_verdict_may_change(const struct known_schedule *s, const struc
         model_fail("schedule %s: %llu was judged before: %s, now %s", s->name,
                    ull(v->row.nominal_ms), fire_verdict_name(r->row.verdict),
                    fire_verdict_name(v->row.verdict));
-    if (r->row.verdict == VERDICT_WAITING && v->row.verdict != VERDICT_FIRED)
-        model_fail("schedule %s: %llu waited, and is not fired", s->name, ull(v->row.nominal_ms));
+    if (r->row.verdict == VERDICT_WAITING &&
+        (v->row.verdict != VERDICT_FIRED || v->row.reason != r->row.reason))
+        model_fail("schedule %s: %llu waited, and is not fired for the same reason", s->name,
+                   ull(v->row.nominal_ms));
 }
 
 static void record_ledger_row(struct known_schedule *s, const struct verdict_op *v)
@@ -131,11 +138,7 @@ static void record_ledger_row(struct known_schedule *s, const struct verdict_op 
             model_fail("out of memory");
         s->row_count++;
     }
-    uint8_t waited_for = r->row.reason;
-    bool waited = r->ever && r->row.verdict == VERDICT_WAITING;
     r->row = v->row;
-    if (waited)
-        r->row.reason = waited_for;
     r->ever |= (uint8_t)(1u << v->row.verdict);
     s->waiting_rows += v->row.verdict == VERDICT_WAITING;
     if (s->waiting_rows > 1)
@@ -163,6 +166,8 @@ static void check_and_record_verdict(struct model *m, const struct verdict_op *v
                    ull(v->row.nominal_ms), ull(v->previous_ms), ull(s->through_ms));
     if (result == 0)
         record_ledger_row(s, v);
+    if (s && v->row.verdict == VERDICT_FIRED)
+        s->owes_run = false;
     tally_verdict(m, v, result);
     if (s && v->chained && (result == 0 || result == MUSTER_EINUSE))
         s->through_ms = v->row.nominal_ms;
@@ -173,6 +178,7 @@ void model_on_verdict_committed(struct model *m, const struct op *op)
     const struct verdict_op *v = op->verdict.verdict;
     if (v->row.verdict == VERDICT_FIRED)
         model_fail("schedule %u: %llu is fired without a job", v->schedule, ull(v->row.nominal_ms));
+    model_retries_check_skip(m, v);
     check_and_record_verdict(m, v, op->result);
 }
 
@@ -195,6 +201,10 @@ void model_link_job_to_schedule(struct model *m, const struct op *op, struct kno
     j->schedule = v->schedule;
     j->nominal_ms = v->row.nominal_ms;
     j->counts_for = s->overlap == OVERLAP_ALLOW ? 0 : s->number;
+    j->alone_at = must_run_alone(s, v) ? ++m->moment : 0;
+    j->manual = v->row.reason != REASON_DUE;
+    if (j->group != s->group)
+        model_fail("schedule %s: a run is not in its group", s->name);
     snprintf(j->args, sizeof j->args, "%.8s@%llu", s->name, ull(v->row.nominal_ms));
 }
 
@@ -324,6 +334,10 @@ static void check_live_runs_match_model(const struct model *m, const struct sche
     for (uint32_t i = 0; i < s->run_count; i++) {
         const struct known_job *j = model_find_job(m, s->runs[i]);
         bool its = j && (j->schedule == s->number || j->counts_for == s->number);
+        const struct job *job = job_find(m->core, s->runs[i]);
+        bool may_run = s->has_unreported || (job && job->place == PLACE_STOPPING);
+        if (j && j->ended && j->state == JOB_CANCELLED && may_run)
+            continue;
         if (!its || j->ended || j->state == JOB_PARKED)
             model_fail("schedule %.*s takes job %llu for a run of its that is alive",
                        SLICE_FMT(s->name), ull(s->runs[i]));
@@ -368,6 +382,14 @@ void model_schedules_compare_with_core(const struct model *m, const struct core 
     if (count != core->schedules.by_number.count)
         model_fail("%u schedules are stored, and %zu in memory", count,
                    core->schedules.by_number.count);
+}
+
+void model_check_no_run_is_owed(const struct model *m)
+{
+    size_t at = 0;
+    for (const struct known_schedule *s; (s = idmap_next(&m->schedules, &at, NULL));)
+        if (s->owes_run)
+            model_fail("schedule %s: a run is parked, and no other takes its place", s->name);
 }
 
 void model_check_no_run_waits(const struct model *m)

@@ -15,7 +15,9 @@ struct known_schedule {
     uint32_t number;
     char name[32];
     uint8_t overlap;
+    int group; /* the number of its name, or NO_NAME */
     bool paused, dropped;
+    bool owes_run; /* a run was parked for the next one, which must follow in the same batch */
     uint64_t through_ms;
     struct idmap rows;     /* nominal time -> struct known_row */
     uint32_t row_count;    /* in `rows` */
@@ -53,6 +55,8 @@ void model_check_schedule_event(const struct model *m, const struct action *a);
 /* Checks that the core's schedules equal the stored ones. Call it when no batch is on its way to
  * the store. */
 void model_schedules_compare_with_core(const struct model *m, const struct core *core);
+/* Call this after the last operation of a committed batch. */
+void model_check_no_run_is_owed(const struct model *m);
 void model_check_no_run_waits(const struct model *m);
 
 #endif

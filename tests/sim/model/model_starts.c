@@ -6,6 +6,7 @@
 #include "proto/base/compare.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
+#include "tests/sim/model/model_retries.h"
 #include "tests/sim/model/model_steps.h"
 
 #define OVERDUE_MOST_MS   2000
@@ -86,6 +87,9 @@ static void count_and_check_concurrent_run(struct known_job *other, void *ctx)
         return;
     if (other->cancel_handler == b->job->id)
         model_fail("the handler of job %s starts beside the cancelled run", other->args);
+    if (other->cancelled_at && other->cancelled_at < b->job->alone_at &&
+        other->counts_for == b->job->schedule)
+        model_fail("run %s starts beside %s, which is stopping", b->job->args, other->args);
     b->in_queue += other->queue == b->job->queue;
     b->of_kind += other->kind == b->job->kind;
     b->in_group += model_same_group(other, b->job);
@@ -269,23 +273,30 @@ static void check_and_tally_waiting_job(const struct model *m, const struct know
     }
 }
 
-/* Wherever a job waits, it ends soon after it expires, and is parked soon after its total_timeout.
- */
-static void check_expiry_and_timeout_enforced(const struct model *m, struct known_job *j)
+/* Returns NULL if the job may go on waiting. */
+static const char *reason_to_end(const struct model *m, struct known_job *j)
+{
+    if (model_retries_must_give_way(m, j))
+        return "successor was due";
+    if (j->expires_ms && j->expires_ms <= m->wall_ms)
+        return "expiry";
+    return j->begun_ms && j->begun_ms + j->total_timeout_ms <= m->wall_ms ? "total_timeout" : NULL;
+}
+
+/* Wherever a job waits, it soon ends or is parked once there is a reason. */
+static void check_overdue_job_ends(const struct model *m, struct known_job *j)
 {
     const struct job *job = job_find(m->core, j->id);
     bool waits = j->state != JOB_PARKED && !(job && (job->session || job->place == PLACE_DOUBT));
-    bool expired = j->expires_ms && j->expires_ms <= m->wall_ms;
-    bool timed_out = j->begun_ms && j->begun_ms + j->total_timeout_ms <= m->wall_ms;
-    if (!waits || !(expired || timed_out) || m->clock_set)
+    const char *reason = reason_to_end(m, j);
+    if (!waits || !reason || m->clock_set)
         j->overdue_ms = 0;
     else if (!j->overdue_ms)
         j->overdue_ms = m->now_ms;
     else if (m->now_ms > j->overdue_ms + OVERDUE_MOST_MS)
         model_fail("job %s is still %s, %llu ms after its %s", j->args,
                    j->blocked || j->in_line ? "blocked" : job_state_name(j->state),
-                   (unsigned long long)(m->now_ms - j->overdue_ms),
-                   expired ? "expiry" : "total_timeout");
+                   (unsigned long long)(m->now_ms - j->overdue_ms), reason);
 }
 
 void model_check_no_job_stuck(struct model *m)
@@ -299,7 +310,7 @@ void model_check_no_job_stuck(struct model *m)
     model_batches_check_idle(m);
     model_steps_check_idle(m);
     LIST_FOREACH (it, &m->alive) {
-        check_expiry_and_timeout_enforced(m, CONTAINER_OF(it, struct known_job, link));
+        check_overdue_job_ends(m, CONTAINER_OF(it, struct known_job, link));
     }
     mark_lanes_with_free_slots(m, &o);
     if (!o.any || core->out >= core->options.out_max)
