@@ -1,9 +1,10 @@
 /* failing.c: finds the jobs that keep failing, also those that never reach the rule's number of
- * failures or reach it too late. One failure is an event only if no retry can mend it. */
+ * failures or reach it too late. One failure is an event only if no retry can follow it. */
 #include "client/alerts/find/failing.h"
 
 #include "client/alerts/watch/digest.h"
 #include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
 
 #define REPEATED 2 /* failures */
 /* With the default of `every`, a message follows the first failure within 15 minutes. */
@@ -11,7 +12,7 @@
 
 uint64_t failing_least_failures(const struct rule *rule)
 {
-    return rule->only_counts ? rule->failures : REPEATED;
+    return rule->has_threshold ? rule->failures : REPEATED;
 }
 
 struct slice failing_last_attempt(struct slice job)
@@ -59,7 +60,8 @@ static bool was_discarded(struct slice job, struct slice failure)
 }
 
 /* A newer job with the same unique key or schedule stands in for the retry of a cancelled one. So
- * this returns whether such a job has failed and was cancelled, too. */
+ * this returns whether such a job has recently failed and was cancelled, too. A scan sees the
+ * newest job first, and may see a job again. */
 static bool is_replaced_again(struct slice job, struct replaced_jobs *seen)
 {
     struct slice unique = field_text(job, "unique_key");
@@ -69,24 +71,27 @@ static bool is_replaced_again(struct slice job, struct replaced_jobs *seen)
     if (!names.name.len)
         return false;
     uint64_t key = group_hash_of_names(&names, 0), ended_ms = field_time_ms(job, "finished_at");
-    struct replaced_job *other = &seen->by_key[key % REPLACED_JOBS];
-    if (other->key == key && other->ended_ms != ended_ms &&
-        ended_ms < other->ended_ms + PATIENCE_MS)
-        return true;
-    *other = (struct replaced_job){key, ended_ms};
-    return false;
+    struct replaced_job *ends = &seen->by_key[key % REPLACED_JOBS];
+    if (ends->key != key)
+        *ends = (struct replaced_job){.key = key};
+    if (ended_ms > ends->last_ms)
+        *ends = (struct replaced_job){key, ended_ms, ends->last_ms};
+    else if (ended_ms < ends->last_ms)
+        ends->previous_ms = max_u64(ends->previous_ms, ended_ms);
+    uint64_t gap_ms = ends->last_ms - min_u64(ends->previous_ms, ended_ms);
+    return gap_ms < PATIENCE_MS;
 }
 
 uint64_t failing_event_ms(const struct rule *rule, struct slice job, struct replaced_jobs *seen)
 {
     uint64_t counted_ms = nth_failure_ms(job, rule->failures);
     struct slice state = field_text(job, "state"), failure = failing_last_attempt(job);
-    if (counted_ms || rule->only_counts || !failure.len)
+    if (counted_ms || rule->has_threshold || !failure.len)
         return counted_ms;
     if (slice_is(state, "scheduled") && has_long_backoff(job))
         return nth_failure_ms(job, REPEATED);
-    bool unmended = slice_is(state, "expired") ||
+    bool is_final = slice_is(state, "expired") ||
                     (slice_is(state, "cancelled") &&
                      (was_discarded(job, failure) || is_replaced_again(job, seen)));
-    return unmended ? field_time_ms(job, "finished_at") : 0;
+    return is_final ? field_time_ms(job, "finished_at") : 0;
 }

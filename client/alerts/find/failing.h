@@ -6,10 +6,10 @@
 
 #define REPLACED_JOBS 1024
 
-/* The latest failed jobs that were cancelled, by the hash of their unique key or schedule. */
+/* When the last two failed jobs were cancelled, by the hash of their unique key or schedule. */
 struct replaced_jobs {
     struct replaced_job {
-        uint64_t key, ended_ms;
+        uint64_t key, last_ms, previous_ms;
     } by_key[REPLACED_JOBS];
 };
 

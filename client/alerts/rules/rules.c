@@ -215,7 +215,7 @@ static void read_rule(struct reader *r, const struct yaml_pair *named)
     if (rule->on == TRIGGER_COUNT || !(r->given & KEYS_ACTION))
         return;
     check_keys_have_effect(r, map);
-    rule->only_counts = r->given & KEY_FAILURES;
+    rule->has_threshold = r->given & KEY_FAILURES;
     if (!(r->given & KEY_FOR))
         rule->for_ms = triggers[rule->on].for_ms;
 }

@@ -34,7 +34,7 @@ struct rule {
     enum trigger on;
     struct access queues, kinds; /* patterns of names; none: all */
     uint64_t failures;           /* for job.failing: the number of failures that triggers it */
-    bool only_counts;            /* the rule gives `failures`, so nothing else triggers it */
+    bool has_threshold;          /* the rule gives `failures`, so nothing else triggers it */
     uint64_t for_ms;             /* how long a condition must last before it is reported */
     uint64_t every_ms;           /* after a message, further events are collected this long */
     uint64_t args;               /* not 0: messages include a job's args */
