@@ -53,7 +53,7 @@ static struct fire_note *judge_overlap(struct core *core, struct schedule *s,
     *ret_refusal = VERDICT_LATER;
     if (s->unstored > 0)
         return NULL; /* the store may say that there is no such run */
-    if (runs_await_reports(core, s) || runs_drop_started(core, s, item) ||
+    if (runs_check_unreported(core, s) || runs_drop_started(core, s, item) ||
         runs_expire(core, s, item))
         return NULL;
     if (s->run_count == 0 && !s->waiting_ms)
@@ -111,14 +111,15 @@ void fire_waiting(struct core *core, struct schedule *s)
     struct fire_item item = {.nominal_ms = s->waiting_ms,
                              .overlap = OVERLAP_QUEUE_ONE,
                              .reason = s->waiting_reason,
-                             .over = 1u << VERDICT_WAITING};
+                             .over = 1u << VERDICT_WAITING,
+                             .replaces = s->def.overlap == OVERLAP_CANCEL_OLD};
     enum fire_verdict refusal;
     list_remove(&s->waiting_link);
-    if (runs_await_reports(core, s) || s->paused || s->waiting_sent || !s->waiting_ms)
+    if (runs_check_unreported(core, s) || s->paused || s->waiting_sent || !s->waiting_ms)
         return; /* whatever changes that will call this again */
     if (s->run_count > 0) {
         if (has_due_run_waiting(s) && runs_may_await_retries(s))
-            runs_review(core, s);
+            runs_read_again(core, s);
         return;
     }
     s->waiting_sent = submit_run(core, s, &item, &refusal) != NULL;

@@ -33,7 +33,7 @@ void run_drop(struct core *core, struct schedule *s, uint64_t id)
         idmap_remove(&core->schedules.runs, id);
         break;
     }
-    s->may_have_failed = s->may_have_failed && s->run_count > 0;
+    s->has_delayed_run = s->has_delayed_run && s->run_count > 0;
 }
 
 void run_remove(struct core *core, struct schedule *s, uint64_t id)
@@ -62,6 +62,14 @@ uint64_t *runs_copy(struct core *core, const struct schedule *s)
     return copy;
 }
 
+static void store_runs(struct core *core, struct schedule *s)
+{
+    uint64_t *runs = runs_copy(core, s);
+    struct op *op = schedule_store_state(core, s);
+    op->schedule_state.runs = runs;
+    op->schedule_state.run_count = s->run_count;
+}
+
 void run_revived(struct core *core, struct slice schedule, uint64_t id)
 {
     struct schedule *s = strmap_get(&core->schedules.by_name, schedule);
@@ -70,19 +78,23 @@ void run_revived(struct core *core, struct slice schedule, uint64_t id)
     uint32_t before = s->run_count;
     if (run_add(core, s, id) != 0)
         core_fail(core, "out of memory for a run of a schedule");
-    if (s->run_count == before)
-        return;
-    uint64_t *runs = runs_copy(core, s);
-    struct op *op = schedule_store_state(core, s);
-    op->schedule_state.runs = runs;
-    op->schedule_state.run_count = s->run_count;
+    if (s->run_count > before)
+        store_runs(core, s);
+}
+
+/* The run also leaves the stored list, or the next start of the broker would wait for it. */
+static void remove_stopped(struct core *core, struct schedule *s, uint64_t id)
+{
+    run_drop(core, s, id);
+    store_runs(core, s);
+    fire_waiting(core, s);
 }
 
 /* After a start of the broker, a cancelled run may go on at a worker that has not reported yet. */
 static void remove_unless_unreported(struct core *core, struct schedule *s, uint64_t id)
 {
     if (core_knows_runs(core) || s->def.ignore_started) {
-        run_remove(core, s, id);
+        remove_stopped(core, s, id);
         return;
     }
     s->has_unreported = true;
@@ -104,7 +116,7 @@ void schedule_run_stopped(struct core *core, uint64_t id)
 {
     struct schedule *s = idmap_get(&core->schedules.runs, id);
     if (s)
-        run_remove(core, s, id);
+        remove_stopped(core, s, id);
 }
 
 void run_delayed(struct core *core, uint64_t id)
@@ -112,7 +124,7 @@ void run_delayed(struct core *core, uint64_t id)
     struct schedule *s = idmap_get(&core->schedules.runs, id);
     if (!s)
         return;
-    s->may_have_failed = true;
+    s->has_delayed_run = true;
     fire_waiting(core, s);
 }
 
@@ -128,7 +140,7 @@ static void read_runs(struct core *core, struct schedule *s, const struct fire_i
     s->held.runs = NULL;
 }
 
-void runs_review(struct core *core, struct schedule *s)
+void runs_read_again(struct core *core, struct schedule *s)
 {
     if (s->reading)
         schedule_revisit(core, s);
@@ -147,10 +159,10 @@ void runs_load(struct core *core, struct schedule *s, const struct op *read)
     }
 }
 
-bool runs_await_reports(struct core *core, struct schedule *s)
+bool runs_check_unreported(struct core *core, struct schedule *s)
 {
     if (s->has_unreported && core_knows_runs(core))
-        runs_review(core, s);
+        runs_read_again(core, s);
     else if (s->has_unreported)
         schedule_revisit(core, s);
     return s->has_unreported;
@@ -254,7 +266,7 @@ bool runs_are_at_workers(const struct core *core, const struct schedule *s)
 
 bool runs_may_await_retries(const struct schedule *s)
 {
-    return s->run_count > 0 && s->may_have_failed && !s->def.ignore_started;
+    return s->run_count > 0 && s->has_delayed_run && !s->def.ignore_started;
 }
 
 static bool gives_way(const struct job_view *view)

@@ -421,7 +421,7 @@ static void boot_one(struct core *core, const struct boot_schedule *from)
     s->through_ms = s->kept_ms = from->through_ms;
     s->waiting_ms = from->waiting_ms;
     s->waiting_reason = from->waiting_reason;
-    s->may_have_failed = from->has_delayed_run;
+    s->has_delayed_run = from->has_delayed_run;
     s->has_unreported = from->has_cancelled_run;
     s->last = from->last;
     s->missed = from->missed;

@@ -52,7 +52,7 @@ struct schedule {
     uint64_t *runs; /* ids; also in core->schedule_runs */
     uint32_t run_count, run_cap;
     bool may_expire;          /* some of them may be expired */
-    bool may_have_failed;     /* some of them may wait for a retry */
+    bool has_delayed_run;     /* one of them was delayed, and so may wait for a retry */
     bool has_unreported;      /* a cancelled one may go on at a worker that has not reported yet */
     uint64_t waiting_ms;      /* a nominal time that waits for them to end; 0: none */
     uint8_t waiting_reason;   /* its enum fire_reason */

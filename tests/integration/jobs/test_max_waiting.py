@@ -86,6 +86,15 @@ class MaxWaiting(Case):
         self.assertEqual([job["args"] for job in self.cluster.client().all_jobs()],
                          [{"n": n} for n in range(5)])
 
+    def test_a_run_that_waits_for_a_cancelled_one_takes_its_place(self):
+        self.cluster.start_worker(kinds={"gate": 'exec sh "$HANDLERS/gate.sh" gate'})
+        self.cluster.start_muster("scheduler", "scheduler")
+        self.muster("schedule", "put", "s", "--every=1s", "--kind=gate", "--overlap=cancel_old")
+        self.wait_handled("start")
+        self.submit("k")
+        self.muster("limit", "set", "--queue=default", "--max-waiting=1")
+        self.wait_handled("start", count=len(self.wait_handled("start")) + 2)
+
     def test_schedules(self):
         def history_verdicts(name):
             history = self.json("schedule", "history", name)
