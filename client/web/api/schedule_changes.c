@@ -18,8 +18,6 @@
 #include "client/web/routes.h"
 #include "client/web/web.h"
 
-#define UPCOMING_TIMES 5 /* as in the answer to a GET */
-
 struct change {
     const char *source;
     bool allow_empty;
@@ -65,12 +63,8 @@ static void answer_with_warnings(struct request *r, json_t *answer)
 static void on_put_schedule_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status status;
-    if (!schedule_parse_or_answer_error(r, error, reply, &status))
-        return;
-    json_t *tree = schedule_json(&status, UPCOMING_TIMES);
-    int failed = redact_args_in_place(json_object_get(json_object_get(tree, "entry"), "args"));
-    answer_with_warnings(r, failed ? NULL : json_incref(tree));
-    json_decref(tree);
+    if (schedule_parse_or_answer_error(r, error, reply, &status))
+        answer_with_warnings(r, schedule_answer_json(&status));
 }
 
 static void answer_change_result(struct request *r)

@@ -66,11 +66,16 @@ static json_t *redacted_schedule_json(const struct schedule_status *status, unsi
     return NULL;
 }
 
+json_t *schedule_answer_json(const struct schedule_status *status)
+{
+    return redacted_schedule_json(status, UPCOMING_TIMES);
+}
+
 static void on_schedule_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct schedule_status status;
     if (schedule_parse_or_answer_error(r, error, reply, &status))
-        answer_json(r, redacted_schedule_json(&status, UPCOMING_TIMES));
+        answer_json(r, schedule_answer_json(&status));
 }
 
 void schedule_fetch_named_in_url(struct request *r, pending_reply_fn *then)
