@@ -91,6 +91,7 @@ static int park_job(struct rebuild *r, struct found_job *job, const char *reason
     head->delay_ms = 0;
     head->flags &=
         ~(uint32_t)(JOB_BLOCKED | JOB_RESERVED | JOB_CHARGED | JOB_SPENT | JOB_AT | JOB_ASLEEP);
+    head->flags &= ~(uint32_t)(JOB_OVERTAKEN | JOB_SUPERSEDED); /* a retry is meant to run it */
     job_id_format(head->id, id);
     rebuild_report_note(r, NOTE_PARKED, "parked: job %s: %s", id, reason);
     return error || !batch.len ? error

@@ -276,6 +276,33 @@ static void attempts_that_the_job_does_not_count_are_dropped(void **state)
     blob_unref(op.memory);
 }
 
+static uint32_t saved_flags(enum sample_job job)
+{
+    struct op op = fx_jobs(&saved, sample_ids[job]);
+    uint32_t flags = op.jobs.views[0].head.flags;
+    blob_unref(op.memory);
+    return flags;
+}
+
+static void a_job_gives_way_to_a_newer_one_unless_it_gets_parked(void **state)
+{
+    const uint32_t marks = JOB_OVERTAKEN | JOB_SUPERSEDED;
+    struct fixture *fx = *state;
+    struct remains remains = {0};
+    struct record job = sample_get_job(fx, SAMPLE_UNIQUE);
+    job.head.flags |= marks;
+    sample_put_job(fx, &job);
+    salvage(fx);
+    assert_int_equal(saved_flags(SAMPLE_UNIQUE) & marks, marks);
+
+    assert_int_equal(idmap_put(&remains.origins[1], job.head.id, number_to_pointer(ORIGIN_UNSURE)),
+                     0);
+    salvage_remains(fx, &remains);
+    idmap_fini(&remains.origins[1]);
+    assert_int_equal(saved_state(SAMPLE_UNIQUE), JOB_PARKED);
+    assert_int_equal(saved_flags(SAMPLE_UNIQUE) & marks, 0);
+}
+
 /* ---- batches ---- */
 
 static void a_waiter_is_parked_only_if_it_needs_a_batch_that_lost_a_member(void **state)
@@ -341,6 +368,37 @@ static void a_schedule_without_its_state_is_paused(void **state)
     assert_int_equal(schedule.through_ms, settings.now_ms);
     assert_int_equal(fx_rows(&saved, TABLE_LEDGER), 2);
     sx_done(&saved);
+}
+
+static struct forgotten_times forgotten_times_of(struct fixture *fx)
+{
+    struct schedule_state state;
+    assert_int_equal(schedule_state_get(fx->store, 1, &state), 0);
+    return state.forgotten;
+}
+
+static void expect_saved_forgotten_times(struct forgotten_times expected)
+{
+    assert_int_equal(engine_begin(saved.engine), 0);
+    struct forgotten_times found = forgotten_times_of(&saved);
+    engine_abort(saved.engine);
+    assert_memory_equal(&found, &expected, sizeof found);
+}
+
+/* Otherwise a backfill would repeat the runs whose rows are lost. */
+static void the_past_counts_as_forgotten_if_a_ledger_may_have_lost_rows(void **state)
+{
+    const struct forgotten_times all = {.through_ms = settings.now_ms};
+    struct fixture *fx = *state;
+    struct key k;
+    salvage(fx);
+    expect_saved_forgotten_times(forgotten_times_of(fx));
+    salvage_remains(fx, &(struct remains){.commits_lost = true});
+    expect_saved_forgotten_times(all);
+    assert_true(sample_find_key(fx, TABLE_LEDGER, 0, &k));
+    harm_row(fx, TABLE_LEDGER, key_slice(&k), BAD_CHECKSUM);
+    salvage(fx);
+    expect_saved_forgotten_times(all);
 }
 
 static bool reject_definition(struct slice name, struct slice definition)
@@ -419,11 +477,13 @@ int main(void)
         DAMAGE(a_lost_job_is_named_once_and_frees_its_key_and_checkpoint),
         DAMAGE(an_outdated_copy_in_the_lane_does_not_revive_a_parked_job),
         DAMAGE(attempts_that_the_job_does_not_count_are_dropped),
+        DAMAGE(a_job_gives_way_to_a_newer_one_unless_it_gets_parked),
         DAMAGE(a_waiter_is_parked_only_if_it_needs_a_batch_that_lost_a_member),
         DAMAGE(lost_commits_spoil_only_the_batches_that_could_grow),
         DAMAGE(batches_that_share_a_number_get_different_ones),
         DAMAGE(an_unreadable_result_is_counted_as_dropped),
         DAMAGE(a_schedule_without_its_state_is_paused),
+        DAMAGE(the_past_counts_as_forgotten_if_a_ledger_may_have_lost_rows),
         DAMAGE(an_unreadable_schedule_takes_the_hashes_of_files_with_it),
         DAMAGE(a_store_of_a_newer_version_is_refused),
         DAMAGE(a_failing_call_ends_the_salvage_or_costs_no_row),
