@@ -1,6 +1,7 @@
 """Upgrades a busy cluster from the last release in the documented order: the brokers, muster web,
 and then the rest. Every acknowledged job must run exactly once."""
 import collections
+import hashlib
 import http.client
 import json
 import threading
@@ -14,8 +15,10 @@ from lib.released import WithMixed
 from lib.web import WebCase
 
 KINDS = {"work": 'exec sh "$HANDLERS/work.sh" 0.05', "hold": 'exec sh "$HANDLERS/gate.sh" gate',
-         "tick": "true", "bad": "exit 3"}
+         "tick": "true", "bad": "exit 3", "index": "grep -v broken"}
+LONG_BACKOFF = "--backoff=fixed:1h"
 PARTS = "musterd", "second", "web", "worker", "scheduler", "muster"
+NEWER_DATA = "newer version"
 
 
 class Application(threading.Thread):
@@ -61,6 +64,22 @@ class Upgrade(WithMixed):
         self.addCleanup(self.application.stop)
         self.assert_jobs_flow()
 
+    def start_failing_jobs(self):
+        """Leaves a scheduled run and a unique job that wait for retries, and hold up newer ones."""
+        self.muster("schedule", "put", "failing", "--every=1s", "--kind=bad", LONG_BACKOFF)
+        self.broken = self.submit("index", '"broken"', "--unique=page", LONG_BACKOFF)
+        wait_for(lambda: len(self.json("list", "--failing")) == 2, "both jobs have failed")
+        [self.failed_run] = [job["id"] for job in self.json("list", "--failing", "--kind=bad")]
+        self.corrected = self.submit("index", '"corrected"', "--unique=page")
+        self.assertTrue(self.show(self.corrected)["blocked"])
+
+    def assert_failing_jobs_give_way(self):
+        self.assertEqual(self.wait_state(self.failed_run, "parked")["error"]["code"], "exit_3")
+        self.muster("schedule", "pause", "failing")
+        self.muster("run-now", self.broken)  # The last release has not linked the two versions.
+        self.assertEqual(self.wait_state(self.broken, "cancelled")["error"]["code"], "superseded")
+        self.assertEqual(self.wait_state(self.corrected, "completed")["result"], "corrected")
+
     def assert_jobs_flow(self):
         """Waits until new jobs from the application and from the schedule have completed."""
         jobs = self.application.acknowledged
@@ -101,8 +120,10 @@ class Upgrade(WithMixed):
 
     def test_upgrade(self):
         self.start_old_parts()
+        self.start_failing_jobs()
         self.muster("backup", self.cluster.folder / "backup")
         self.upgrade_brokers()
+        self.assert_failing_jobs_give_way()
         self.upgrade_web()
         self.upgrade_the_rest()
         self.assert_each_job_ran_once()
@@ -120,22 +141,42 @@ class Files(Upgrade, WebOnDemand):
         super().setUp()
         self.cluster.start_broker()
 
-    def replace_broker(self):
+    def upgrade_brokers(self):
+        self.upgrade("musterd")
         self.assertEqual(self.cluster.broker.stop(), 0)
         self.cluster.start_broker()
         self.assert_jobs_flow()
 
-    def upgrade_brokers(self):
-        self.upgrade("musterd")
-        self.replace_broker()
+    def read_data_files(self):
+        return {path.name: hashlib.sha256(path.read_bytes()).hexdigest()
+                for path in self.cluster.data.glob("data.*")}
 
-    def test_rolling_back_while_the_format_is_the_same(self):
-        self.start_old_parts()
-        self.upgrade_brokers()
+    def assert_last_release_refuses_the_data(self):
         self.cluster.old = frozenset(PARTS)
-        self.replace_broker()
-        self.cluster.open_gate()
-        self.assert_each_job_ran_once()
+        self.assertIn(NEWER_DATA, self.run_musterd(status=3).err)
+
+    def test_going_back_needs_the_backup(self):
+        cluster, jobs = self.cluster, [self.submit("work")]
+        self.muster("backup", cluster.folder / "backup")
+        self.assertEqual(cluster.broker.stop(), 0)
+        self.upgrade("musterd")
+        cluster.start_broker()
+        jobs.append(self.submit("work"))
+        cluster.broker.kill()
+        self.assert_last_release_refuses_the_data()  # It applies the log before it sees the format.
+
+        self.upgrade("musterd")
+        cluster.start_broker()
+        self.assertEqual([job["id"] for job in self.json("list")], jobs)
+        self.assertEqual(cluster.broker.stop(), 0)
+        before = self.read_data_files()
+        self.assert_last_release_refuses_the_data()
+        self.assertEqual(self.read_data_files(), before)
+
+        cluster.data.rename(cluster.folder / "newer")
+        self.run_musterd(f"--restore={cluster.folder}/backup")
+        cluster.start_broker()
+        self.assertEqual([job["id"] for job in self.json("list")], jobs[:1])
 
 
 class Pair(Upgrade, WebOnDemand, PairCase):
@@ -144,9 +185,8 @@ class Pair(Upgrade, WebOnDemand, PairCase):
         answer = self.run_musterd(*flags, frontend=None, backend=None, feed=None)
         return answer.status, answer.out, answer.err
 
-    def replace_standby(self, name, program, **settings):
+    def start_upgraded_standby(self, name, **settings):
         self.upgrade(name)
-        self.assertEqual(program.stop(), 0)
         standby = self.cluster.start(name, self.cluster.broker_command(**settings))
         standby.wait_ready(STANDBY)
         wait_for(lambda: self.json("brokers")[0]["standbys"], "a ready standby")
@@ -159,8 +199,11 @@ class Pair(Upgrade, WebOnDemand, PairCase):
 
     def upgrade_brokers(self):
         data = self.cluster.folder / "second"
-        self.hand_over_to(self.replace_standby("second", self.second, data=data, **self.second_at))
-        self.hand_over_to(self.replace_standby("musterd", self.first, **self.first_at))
+        self.assertEqual(self.second.stop(), 0)
+        self.hand_over_to(self.start_upgraded_standby("second", data=data, **self.second_at))
+        self.assertEqual(self.first.wait(), 3)
+        self.assertIn(NEWER_DATA, self.first.log())
+        self.hand_over_to(self.start_upgraded_standby("musterd", **self.first_at))
         self.musterd("--migrate")
 
 

@@ -114,7 +114,7 @@ static void the_state_says_which_times_are_forgotten(void **state)
     sx_done(fx);
 }
 
-/* Leaves the state without what release 0.6.0 does not store. */
+/* Leaves the state without what format 11 has added. */
 static void drop_forgotten(struct fixture *fx)
 {
     struct key k;
