@@ -27,6 +27,7 @@ from lib.conformance import cases  # noqa: E402
 from lib.conformance.checks import SUBJECTS  # noqa: E402
 from lib.conformance.outage import App, Gateway, OutageCase  # noqa: E402
 from lib.imports import ImportCase  # noqa: E402
+from lib.ledger import start_scheduler  # noqa: E402
 from lib.postgres import BINARIES  # noqa: E402
 from lib.programs import LIBC, wait_for  # noqa: E402
 from lib.released import (SOURCE, build_release, copy_library_tests, prepare_subject,  # noqa: E402
@@ -53,7 +54,8 @@ COMMANDS = {
     10: [contents.SAGA, "defaults set --kind=brief --retain-for=0s"]}
 QUESTIONS = {2: ["list", "queues", "schedule list", "schedule history yearly"],
              3: ["defaults list"],
-             5: ["limit list", "groups default", "batch list", "batch results done"]}
+             5: ["limit list", "groups default", "batch list", "batch results done"],
+             11: ["schedule history twice"]}
 
 
 class Writer(InThePast):
@@ -97,6 +99,20 @@ class Filler(Writer, WithSteps):
         self.assertEqual(worker.stop(), 0)
         return failing
 
+    def add_jobs_that_await_retries(self) -> dict[str, str]:
+        """Adds a schedule with a missed run and a triggered one, and two versions of a job."""
+        self.muster(*contents.GROUP_SCHEDULE)
+        self.clock.set(WRITTEN_AT + 180)
+        scheduler = start_scheduler(self.cluster, "scheduler")
+        wait_for(lambda: self.json("schedule", "history", "twice"), "the missed run")
+        self.assertEqual(scheduler.stop(), 0)
+        worker = self.cluster.start_worker(kinds=contents.HANDLERS, queues=["retries"])
+        jobs = {"triggered": self.json("schedule", "trigger", "twice")[0]["job"],
+                "older": self.json(*contents.VERSIONED.split())["id"]}
+        wait_for(lambda: all(self.show(job)["failures"] for job in jobs.values()), "both fail")
+        self.assertEqual(worker.stop(), 0)
+        return {**jobs, "newer": self.json(*contents.VERSIONED.split(), "--delay=9h")["id"]}
+
     def fill_broker(self) -> dict[str, Any]:
         self.cluster.start_broker()
         answers = {"failing": self.run_first_jobs()}
@@ -107,6 +123,8 @@ class Filler(Writer, WithSteps):
         if self.sample.is_since("a65423a"):
             self.muster("schedule", "put", "shifted", "--every=7d", "--offset=1h",
                         "--ignore-started", "--kind=tick")
+        if self.sample.format >= 11:
+            answers["retries"] = self.add_jobs_that_await_retries()
         if self.sample.format >= 9:
             self.add_jobs_with_steps()
             answers.update({"jobs with steps": self.jobs, "steps": self.before})

@@ -16,6 +16,10 @@ KEYED_ARGS = '{"to": "Ada", "order": 7.0}'
 DEBOUNCED = "submit work --unique=u --debounce=1h"
 SAGA = ("submit saga --delay=1h --on-failure=undo --handle-cancelled --retain-for=9h"
         " --idempotency-key=saga --idempotency-until=ended")
+# It misses its first time while a sample is written. The second comes after the sample is opened.
+GROUP_SCHEDULE = ("schedule", "put", "twice", "--cron=1,30 12 * * *", "--catch-up-window=1m",
+                  "--kind=fail", "--queue=retries", "--group=g", "--backoff=fixed:9h")
+VERSIONED = "submit fail --queue=retries --unique=u --backoff=fixed:9h"
 
 ROWS = 2500
 # A thousand of these rows exceed half of 4 MiB, so each max-payload gives other slices.

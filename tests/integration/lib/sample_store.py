@@ -1,8 +1,10 @@
 """The base class for tests that open the sample of a broker's store, in files or in PostgreSQL."""
 from typing import Any
 
+from lib.ledger import start_scheduler
+from lib.programs import wait_for
 from lib.sample_contents import DEBOUNCED, HANDLERS, KEYED, KEYED_ARGS, SAGA, ask_broker
-from lib.samples import WithSample
+from lib.samples import WRITTEN_AT, WithSample
 from lib.stored_steps import WithSteps
 
 NOT_STORED = {"waits"}  # This depends on which workers are connected.
@@ -24,10 +26,12 @@ class StoreCase(WithSample, WithSteps):
     def assert_same_answers(self) -> None:
         then = self.answers["broker"]
         self.assertEqual(keep_known_keys(ask_broker(self, then), then), keep_known_keys(then, then))
+        failing = [self.answers["failing"]]
+        if self.sample.format >= 11:
+            failing += [self.answers["retries"][name] for name in ("triggered", "older")]
         # The first releases do not count the failing jobs.
-        self.assertEqual(sum(queue["failing"] for queue in self.json("queues")), 1)
-        self.assertEqual([job["id"] for job in self.json("list", "--failing")],
-                         [self.answers["failing"]])
+        self.assertEqual(sum(queue["failing"] for queue in self.json("queues")), len(failing))
+        self.assertCountEqual([job["id"] for job in self.json("list", "--failing")], failing)
 
     def assert_keys_are_kept(self) -> None:
         self.assertTrue(self.json(*KEYED, KEYED_ARGS)["duplicate"])
@@ -45,6 +49,21 @@ class StoreCase(WithSample, WithSteps):
         self.muster("cancel", stored["id"])
         self.assertEqual(len(self.json("list", "--kind=undo")), 1)
         self.assertFalse(self.json(*SAGA.split())["duplicate"])
+
+    def assert_newer_version_supersedes_older(self) -> None:
+        jobs = self.answers["retries"]
+        self.muster("run-now", jobs["newer"])
+        self.assertEqual(self.wait_state(jobs["older"], "cancelled")["error"]["code"], "superseded")
+
+    def assert_triggered_run_keeps_its_retries(self) -> None:
+        self.clock.set(WRITTEN_AT + 30 * 60)
+        start_scheduler(self.cluster, "scheduler")
+
+        def verdicts() -> list[str]:
+            return [row["verdict"] for row in self.json("schedule", "history", "twice")]
+        wait_for(lambda: verdicts() == ["skipped", "fired", "missed"], verdicts)
+        job = self.show(self.answers["retries"]["triggered"])
+        self.assertEqual((job["state"], job["group_key"]), ("scheduled", "g"))
 
     def assert_waiting_jobs_run(self) -> None:
         waiting = [job for job in self.answers["broker"]["list"]
@@ -67,6 +86,9 @@ class StoreCase(WithSample, WithSteps):
         if self.sample.format >= 10:
             self.assert_cancel_runs_handler_and_frees_key()
         self.assert_waiting_jobs_run()
+        if self.sample.format >= 11:
+            self.assert_newer_version_supersedes_older()
+            self.assert_triggered_run_keeps_its_retries()
 
     def start_and_assert_data_intact(self) -> None:
         self.cluster.start_broker()

@@ -60,6 +60,11 @@ class Sample(NamedTuple):
         with tarfile.open(self.path) as archive:
             return archive.extractfile(name).read().decode()
 
+    def read_dump(self) -> str:
+        """After 0.6.0, a dump that follows a kill has to be adopted, or brokers refuse it."""
+        adopt = "SELECT muster.take_over(shard) FROM muster.shard;\n" if self.format >= 11 else ""
+        return self.read_text("dump.sql") + adopt
+
     def unpack(self, folder: pathlib.Path) -> None:
         if sys.byteorder != "little" or sys.maxsize < 2**32:
             raise unittest.SkipTest("the samples are from a 64-bit, little-endian processor")

@@ -9,7 +9,7 @@ from lib.samples import DatabaseInThePast, for_each_sample, restore_dump
 class Database(StoreCase, DatabaseInThePast):
     def restore_sample(self) -> None:
         self.sql("DROP SCHEMA muster, muster_views CASCADE")
-        restore_dump(self.sample.read_text("dump.sql"), self.address)
+        restore_dump(self.sample.read_dump(), self.address)
 
     def assert_rows_became_jobs(self) -> None:
         self.wait_inbox_empty()

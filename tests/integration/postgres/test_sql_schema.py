@@ -40,7 +40,7 @@ class Empty(FromSql):
 
     def restore_sample(self, sample, store=None):
         self.drop_muster_schemas()
-        restore_dump(sample.read_text("dump.sql"), store or self.cluster.settings["store"])
+        restore_dump(sample.read_dump(), store or self.cluster.settings["store"])
 
     def run_advised_statements(self, advice):
         """Runs the statements that --migrate has printed."""
