@@ -95,7 +95,9 @@ static void report_put_off(struct broker *b)
     uint64_t new;
     for (int i = 0; i < REFUSAL_COUNT; i++) {
         if (may_log(b, &b->drops->put_off[i], b->put_off[i], &new))
-            log_write(LEVEL_WARN, "submits were temporarily refused (BUSY)",
+            log_write(LEVEL_WARN,
+                      -i == MUSTER_EINVAL ? "submits were refused"
+                                          : "submits were temporarily refused (BUSY)",
                       LOG_FIELDS(log_text("reason", err_code(-i)), log_number("count", new),
                                  log_text("text", err_text(-i))));
     }
