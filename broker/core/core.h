@@ -163,6 +163,7 @@ enum waits_reason {
     WAITS_CANNOT_START,
     WAITS_SET_ASIDE,
     WAITS_APART,
+    WAITS_GAVE_WAY, /* the only one for a parked job */
     /* these have a sentence for each job, with figures */
     WAITS_LIMIT,
     WAITS_RATE,

@@ -37,8 +37,9 @@ enum job_flag {
     /* its `failures` have used no attempts, since the application has retried them itself */
     JOB_UNCOUNTED = 1 << 23,
     JOB_OVERTAKEN = 1 << 24,  /* a newer job with its unique key has started */
-    JOB_SUPERSEDED = 1 << 25, /* to be cancelled: such a job is due, and this one has failed */
+    JOB_SUPERSEDED = 1 << 25, /* such a job is due, so it is cancelled unless its retry runs */
     JOB_MANUAL = 1 << 26,     /* with JOB_SCHEDULE: it was triggered or backfilled */
+    JOB_GAVE_WAY = 1 << 27,   /* parked because its schedule's next run was due */
 };
 #define JOB_UNWANTED (JOB_AWAITED_FAILED | JOB_NOT_NEEDED | JOB_SUPERSEDED)
 /* The store sets these, and the core follows it. */
@@ -195,14 +196,16 @@ struct attempt {
     struct progress progress;
 };
 
-/* Whether the job does nothing but wait for a retry, so that a newer job may take its place. `last`
- * is its last attempt. A job with steps or a checkpoint has work to resume. */
+/* Whether the job does nothing but wait for a retry, so that a newer job may take its place. The
+ * retry may be due, and only the core knows whether a ready one has started. `last` is the job's
+ * last attempt. A job with steps or a checkpoint has work to resume. */
 static inline bool job_only_awaits_retry(const struct job_head *head, const struct attempt *last,
                                          bool has_checkpoint)
 {
     bool failed = last->outcome == ATTEMPT_FAILED || last->outcome == ATTEMPT_TIMEOUT;
-    return failed && last->run + 1 == head->run && head->state == JOB_SCHEDULED &&
-           !(head->flags & (JOB_BLOCKED | JOB_STEPS)) && !has_checkpoint;
+    bool waits = head->state == JOB_SCHEDULED || head->state == JOB_READY;
+    return failed && waits && last->run + 1 == head->run && !(head->flags & JOB_STEPS) &&
+           !has_checkpoint;
 }
 
 /* Returns the last `max` bytes of a log. */

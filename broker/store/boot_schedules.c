@@ -2,19 +2,6 @@
 #include "broker/store/boot.h"
 #include "broker/store/tables/meta.h"
 
-/* Returns MUSTER_ENOTFOUND if the job is no longer kept. */
-static int read_state(struct store *s, uint64_t id, uint8_t *ret)
-{
-    struct record r;
-    struct history_peek ended;
-    int error = job_get(s, id, &r);
-    if (!error)
-        *ret = r.head.state;
-    else if (error == MUSTER_ENOTFOUND && (error = history_peek_id(s, id, &ended)) == 0)
-        *ret = ended.state;
-    return error;
-}
-
 /* For the overlap rules, a parked run has ended. A cancelled one may not have stopped yet. */
 static int copy_runs(struct store *s, struct page *page, struct slice runs,
                      struct boot_schedule *to)
@@ -23,15 +10,16 @@ static int copy_runs(struct store *s, struct page *page, struct slice runs,
     if (runs.len && !to->runs)
         return store_nomem(s);
     for (size_t i = 0; i < runs.len / 8; i++) {
-        uint8_t state = JOB_COMPLETED;
-        uint64_t id = slice_u64_at(runs, i);
-        int error = read_state(s, id, &state);
-        if (error && error != MUSTER_ENOTFOUND)
+        struct job_head run;
+        int error = ledger_read_run(s, slice_u64_at(runs, i), &run);
+        if (error)
             return error;
-        if (state == JOB_SCHEDULED || state == JOB_READY || state == JOB_CANCELLED)
-            to->runs[to->run_count++] = id;
-        to->has_delayed_run |= state == JOB_SCHEDULED;
-        to->has_cancelled_run |= state == JOB_CANCELLED;
+        bool is_cancelled = run.state == JOB_CANCELLED;
+        if (!run.id || !(run.state == JOB_SCHEDULED || run.state == JOB_READY || is_cancelled))
+            continue;
+        to->runs[to->run_count++] = run.id;
+        to->has_delayed_run |= run.attempts > 0;
+        to->has_cancelled_run |= is_cancelled;
     }
     return 0;
 }

@@ -16,6 +16,7 @@ const char *waits_name(enum waits_reason reason)
         [WAITS_CANNOT_START] = "cannot_start",
         [WAITS_SET_ASIDE] = "set_aside",
         [WAITS_APART] = "apart",
+        [WAITS_GAVE_WAY] = "gave_way",
         [WAITS_LIMIT] = "limit",
         [WAITS_RATE] = "rate",
         [WAITS_HOLD] = "hold",
@@ -46,6 +47,8 @@ const char *waits_text(enum waits_reason reason)
             "every worker that handles this kind failed to start it; run muster workers to see why",
         [WAITS_SET_ASIDE] = "the only free workers are on trial or set aside, because they keep "
                             "failing this kind; see muster workers",
+        [WAITS_GAVE_WAY] = "it was parked with attempts left, because its schedule's next run was "
+                           "due; run it again with muster retry",
         [WAITS_APART] = "its workers are busy with jobs that repeatedly lost their worker and are "
                         "being isolated to find the cause",
         [WAITS_BATCH] = "it is waiting for its batches",
@@ -61,7 +64,7 @@ static enum waits_reason waits_of(const struct core *core, const struct job_view
     if (view->head.state == JOB_SCHEDULED)
         return view->head.attempts > 0 ? WAITS_RETRY : WAITS_SCHEDULED;
     if (view->head.state != JOB_READY)
-        return WAITS_NONE;
+        return view->head.flags & JOB_GAVE_WAY ? WAITS_GAVE_WAY : WAITS_NONE;
     if (job && job->place == PLACE_DOUBT)
         return WAITS_RESTART;
     const struct lane *lane = lane_at(core, view->head.lane);

@@ -6,7 +6,7 @@
 #define MASS_FAILURES    1000 /* in a queue within ten seconds */
 #define JITTER_NEIGHBORS 16   /* this many consecutive jobs then get the same delay */
 
-#define NO_ATTEMPT ATTEMPT_OUTCOME_COUNT /* as an outcome: the job fails without a new attempt */
+#define NO_ATTEMPT ATTEMPT_OUTCOME_COUNT /* as an outcome: the job gives way, and has not run */
 
 static struct slice worker_of(struct core *core, const struct job *job, const struct run_end *end)
 {
@@ -95,8 +95,8 @@ static void schedule(struct core *core, struct job *job, uint64_t delay_ms)
 static void new_run(struct job *job)
 {
     job->head.run++;
-    job->head.flags &=
-        ~(uint32_t)(JOB_SPENT | JOB_LOSS_PARKED | JOB_LOSS_COUNTED | JOB_STARTS_TOTAL);
+    job->head.flags &= ~(uint32_t)(JOB_SPENT | JOB_LOSS_PARKED | JOB_LOSS_COUNTED |
+                                   JOB_STARTS_TOTAL | JOB_GAVE_WAY);
 }
 
 void change_not_lost(struct job *job)
@@ -380,28 +380,6 @@ static void become_due(struct core *core, struct job *job, enum parked_action ac
         band->marked_coming -= marks_cover_submit(core, band, job->head.seq, 1);
 }
 
-static void end_unwanted(struct core *core, struct job *job)
-{
-    static const struct {
-        uint32_t flag;
-        const char *code, *message;
-    } reasons[] = {
-        {JOB_AWAITED_FAILED, "batch_failed",
-         "a batch that the job was waiting for can no longer complete"},
-        {JOB_NOT_NEEDED, "not_needed",
-         "the job was waiting for a failure, but all its batches completed"},
-        {JOB_SUPERSEDED, "superseded",
-         "the job failed, and a newer job with the same unique key runs instead of its retry"},
-    };
-    size_t i = 0;
-    while (!(job->head.flags & reasons[i].flag))
-        i++;
-    struct run_end end = {.code = slice_str(reasons[i].code),
-                          .message = slice_str(reasons[i].message),
-                          .exit_status = -1};
-    change_end(core, job, JOB_EV_DISCARD, &end);
-}
-
 static void park_waiting_job(struct core *core, struct job *job, enum attempt_outcome outcome,
                              const struct run_end *end)
 {
@@ -410,6 +388,8 @@ static void park_waiting_job(struct core *core, struct job *job, enum attempt_ou
         return;
     struct attempt *a = outcome == NO_ATTEMPT ? NULL : attempt_of(core, job, outcome, end);
     new_run(job);
+    if (outcome == NO_ATTEMPT)
+        job->head.flags |= JOB_GAVE_WAY;
     job->head.due_ms = core->wall_ms;
     bool ran = job_leave(core, job);
     update(core, job, job->head.seq, ran)->update.attempt = a;
@@ -425,7 +405,7 @@ void change_forgo_retry(struct core *core, struct job *job, struct slice code, s
 void change_overdue(struct core *core, struct job *job)
 {
     if (job->head.flags & JOB_UNWANTED) {
-        end_unwanted(core, job);
+        cancel_unwanted_job(core, job);
         return;
     }
     if (is_expired(core, &job->head, job->spec)) {

@@ -251,6 +251,28 @@ uint64_t due_deadline(const struct core *core)
 
 /* ---- overdue jobs, wherever they wait. Each commit says when the store may have some. ---- */
 
+void cancel_unwanted_job(struct core *core, struct job *job)
+{
+    static const struct {
+        uint32_t flag;
+        const char *code, *message;
+    } reasons[] = {
+        {JOB_AWAITED_FAILED, "batch_failed",
+         "a batch that the job was waiting for can no longer complete"},
+        {JOB_NOT_NEEDED, "not_needed",
+         "the job was waiting for a failure, but all its batches completed"},
+        {JOB_SUPERSEDED, "superseded",
+         "the job failed, and a newer job with the same unique key runs instead of its retry"},
+    };
+    size_t i = 0;
+    while (!(job->head.flags & reasons[i].flag))
+        i++;
+    struct run_end end = {.code = slice_str(reasons[i].code),
+                          .message = slice_str(reasons[i].message),
+                          .exit_status = -1};
+    change_end(core, job, JOB_EV_DISCARD, &end);
+}
+
 void overdue_tick(struct core *core)
 {
     if (core->overdue_loading || core->overdue_ms > core->wall_ms)
@@ -277,7 +299,7 @@ void on_stored_overdue(struct core *core, struct op *op)
         struct job *job = job_find(core, r->head.id);
         if (!job && is_overdue(core, &r->head, &r->spec))
             job = job_load(core, &r->head, &r->spec);
-        if (job && job->changes == 0)
+        if (job && job->changes == 0 && !job_may_be_at_worker(job))
             job->head.flags |= r->head.flags & JOB_SUPERSEDED;
         if (job && is_waiting_and_overdue(core, job))
             change_overdue(core, job);

@@ -210,6 +210,8 @@ bool due_less(const struct heap_node *a, const struct heap_node *b);
 
 /* ---- due.c: overdue jobs ---- */
 void overdue_tick(struct core *core);
+/* Cancels a job with one of the flags of JOB_UNWANTED, which gives the reason. */
+void cancel_unwanted_job(struct core *core, struct job *job);
 uint64_t overdue_deadline(const struct core *core);
 
 /* ---- runclock.c: ends runs that exceed their limits ---- */

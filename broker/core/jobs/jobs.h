@@ -85,6 +85,12 @@ struct job *job_find(const struct core *core, uint64_t id);
 /* Whether to ask the store about the job: it is not in memory (NULL), or leaves it as soon as its
  * end or parking is stored. */
 bool job_is_leaving(const struct job *job);
+/* A job in doubt may be at a worker. An unsent one may still go back to its group's line. */
+static inline bool job_may_be_at_worker(const struct job *job)
+{
+    return (job->place == PLACE_OUT && !job->unsent) || job->place == PLACE_DOUBT ||
+           job->place == PLACE_STOPPING;
+}
 /* Whether its next start is the first, from which its total_timeout counts. */
 static inline bool job_begins_total(const struct job *job)
 {

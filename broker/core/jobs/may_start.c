@@ -3,9 +3,13 @@
 
 #include "broker/core/jobs/inner.h"
 
+/* A retry that waits at a worker could no longer give way to a newer job. */
 static bool may_prefetch(const struct job *job)
 {
-    return job->head.losses == 0 && !(job->head.flags & JOB_SPENT) && !job_begins_total(job);
+    bool may_give_way =
+        job->head.failures && (job->head.flags & JOB_SCHEDULE || job->spec->unique_key.len);
+    return job->head.losses == 0 && !(job->head.flags & JOB_SPENT) && !job_begins_total(job) &&
+           !may_give_way;
 }
 
 bool may_start(struct core *core, struct session *s, const struct band *band, bool prefetch)

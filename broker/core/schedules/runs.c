@@ -231,13 +231,6 @@ bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *
     return any;
 }
 
-/* A job in doubt may be at a worker. An unsent one may still go back to its group's line. */
-static bool may_be_at_worker(const struct job *job)
-{
-    return (job->place == PLACE_OUT && !job->unsent) || job->place == PLACE_DOUBT ||
-           job->place == PLACE_STOPPING;
-}
-
 bool runs_drop_started(struct core *core, struct schedule *s, const struct fire_item *item)
 {
     if (!s->def.ignore_started || item->overlap != OVERLAP_SKIP)
@@ -246,7 +239,7 @@ bool runs_drop_started(struct core *core, struct schedule *s, const struct fire_
         return true;
     for (uint32_t i = s->run_count; i-- > 0;) {
         const struct job *job = job_find(core, s->runs[i]);
-        if (job && (job->head.attempts > 0 || may_be_at_worker(job)))
+        if (job && (job->head.attempts > 0 || job_may_be_at_worker(job)))
             run_remove(core, s, job->head.id);
     }
     return s->unstored > 0; /* a run that had waited under queue_one was just submitted */
@@ -258,7 +251,7 @@ bool runs_are_at_workers(const struct core *core, const struct schedule *s)
 {
     for (uint32_t i = 0; i < s->run_count; i++) {
         const struct job *job = job_find(core, s->runs[i]);
-        if (job && may_be_at_worker(job))
+        if (job && job_may_be_at_worker(job))
             return true;
     }
     return false;
@@ -276,12 +269,13 @@ static bool gives_way(const struct job_view *view)
                                  view->checkpoint.len > 0);
 }
 
-/* Returns NULL unless the view is of a run of this schedule, and is still up to date. */
-static struct job *run_of_view(const struct core *core, const struct schedule *s,
-                               const struct job_view *view)
+/* Returns NULL unless the view is of a waiting run of this schedule, and is still up to date. */
+static struct job *waiting_run_of(const struct core *core, const struct schedule *s,
+                                  const struct job_view *view)
 {
     struct job *job = job_find(core, view->id);
-    return job && job->changes == 0 && idmap_get(&core->schedules.runs, view->id) == s ? job : NULL;
+    bool waits = job && job->changes == 0 && !job->session && job->place != PLACE_DOUBT;
+    return waits && idmap_get(&core->schedules.runs, view->id) == s ? job : NULL;
 }
 
 bool runs_only_await_retries(const struct core *core, const struct schedule *s,
@@ -289,7 +283,7 @@ bool runs_only_await_retries(const struct core *core, const struct schedule *s,
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < read->jobs.count; i++)
-        count += run_of_view(core, s, &read->jobs.views[i]) && gives_way(&read->jobs.views[i]);
+        count += waiting_run_of(core, s, &read->jobs.views[i]) && gives_way(&read->jobs.views[i]);
     return runs_may_await_retries(s) && count == s->run_count;
 }
 
@@ -297,7 +291,7 @@ void runs_park(struct core *core, const struct schedule *s, const struct op *rea
 {
     for (uint32_t i = 0; i < read->jobs.count; i++) {
         const struct job_view *view = &read->jobs.views[i];
-        struct job *job = run_of_view(core, s, view);
+        struct job *job = waiting_run_of(core, s, view);
         if (job)
             change_forgo_retry(core, job, view->code, view->message);
     }

@@ -32,15 +32,27 @@ static int is_newer_job_due(struct store *s, const struct record *job, bool *ret
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
+/* Whether the update may be about a run that a worker has. */
+static bool may_be_running(const struct op *op, const struct job_head *old)
+{
+    return old->state == JOB_READY && !op->update.starts && !op->update.requeue;
+}
+
 int supersede_on_job_update(struct store *s, const struct op *op, const struct record *old,
                             struct job_head *head)
 {
-    bool may_go = false, superseded = old->head.flags & JOB_SUPERSEDED;
-    int error = 0;
+    bool may_go = false, superseded = false;
     if (head->state == JOB_PARKED) { /* whoever retries it wants it to run */
         head->flags &= ~(uint32_t)(JOB_OVERTAKEN | JOB_SUPERSEDED);
         return 0;
     }
+    if (!op->update.attempt && !op->update.ran) {
+        if (head->flags & JOB_SUPERSEDED && !may_be_running(op, &old->head))
+            job_make_unwanted(head, JOB_SUPERSEDED);
+        return 0;
+    }
+    head->flags &= ~(uint32_t)JOB_SUPERSEDED; /* its retry had started, and the outcome decides */
+    int error = 0;
     if (op->update.attempt && !keeps_its_order(&old->spec))
         error = only_awaits_retry(s, head, op->update.attempt, &may_go);
     if (!error && may_go)
@@ -66,7 +78,7 @@ static int mark_previous_job(struct store *s, uint64_t id, bool overtaken)
         return error;
     if (!superseded && !overtaken)
         return 0;
-    job.head.flags |= superseded ? JOB_SUPERSEDED : JOB_OVERTAKEN;
+    job.head.flags |= (superseded ? JOB_SUPERSEDED : 0) | (overtaken ? JOB_OVERTAKEN : 0);
     error = deadlines_add(s, &job.head, &job.spec);
     return error ? error : job_put(s, &job.head, &job.spec, job.args);
 }

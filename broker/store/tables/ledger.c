@@ -193,21 +193,19 @@ int ledger_sweep(struct store *s)
     return !error || error == MUSTER_ENOTFOUND ? 0 : store_failed(s, error);
 }
 
-/* Of a job that has ended, only ID and state are filled in. */
-static int read_run(struct store *s, const struct ledger_row *row, struct job_head *ret)
+int ledger_read_run(struct store *s, uint64_t id, struct job_head *ret)
 {
     struct record r;
     struct history_peek ended;
     *ret = (struct job_head){0};
-    int error = row->verdict == VERDICT_FIRED ? job_get(s, row->job, &r) : MUSTER_ENOTFOUND;
+    int error = job_get(s, id, &r);
     if (!error)
         *ret = r.head;
     if (error != MUSTER_ENOTFOUND)
         return error;
-    if (row->verdict == VERDICT_FIRED)
-        error = history_peek_id(s, row->job, &ended);
+    error = history_peek_id(s, id, &ended);
     if (!error)
-        *ret = (struct job_head){.id = row->job, .state = ended.state};
+        *ret = (struct job_head){.id = id, .state = ended.state};
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
@@ -230,7 +228,10 @@ static int read_back(struct store *s, struct op *op, struct cursor *c)
             return 0;
         struct ledger_row *row = &op->ledger.rows[op->ledger.count];
         error = read_at(s, c, row);
-        error = error ? error : read_run(s, row, &op->ledger.jobs[op->ledger.count]);
+        struct job_head *run = &op->ledger.jobs[op->ledger.count];
+        *run = (struct job_head){0};
+        if (!error && row->verdict == VERDICT_FIRED)
+            error = ledger_read_run(s, row->job, run);
         if (error)
             return error;
         op->ledger.count++;

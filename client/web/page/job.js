@@ -172,6 +172,7 @@ function jobTitle(job) {
       return `${name} failed: ${reason}`;
     case "cancelled":
       if (wasDiscarded(job)) return `${name} failed and was discarded: ${reason}`;
+      if (job.error?.code === "superseded") return `${name} failed, and a newer job replaced it`;
       return `${name} was cancelled`;
     case "expired":
       return `${name} expired before it ran`;
@@ -415,6 +416,7 @@ function ParkedNotice({ job }) {
   return html`
     <p>
       It failed ${pluralize(job.failures, "time")} and was parked at ${parkedAt}.${" "}
+      ${job.waits?.reason === "gave_way" && "It had attempts left, but the next run was due. "}
       It won't run again until you retry it.${" "}
       ${job.steps && "A retry keeps the steps that are done. "}
       ${blocksGroup && "Later jobs of its group wait until you retry or delete it. "}

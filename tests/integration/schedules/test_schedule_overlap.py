@@ -33,7 +33,7 @@ class Overlap(Case):
             wait_for(lambda: len(self.runs(policy, "fired")) > 1, f"a second run of {policy}")
             job = self.show(self.runs(policy, "fired")[0]["job"])
             self.assertEqual((job["state"], len(job["attempts"])), ("parked", 1))
-            self.assertEqual(job["error"]["code"], "exit_3")
+            self.assertEqual((job["error"]["code"], job["waits"]["reason"]), ("exit_3", "gave_way"))
             self.assertIn("not mounted", job["error"]["message"])
             # Alerts find parked jobs by this time.
             self.assertGreater(job["finished_at"], job["attempts"][0]["ended_at"])

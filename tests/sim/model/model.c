@@ -118,7 +118,7 @@ void model_on_crash(struct model *m)
         j->sealed_end = j->ended;
         j->sealed_run = j->run;
         j->overdue_ms = 0;
-        j->reset_due = false;
+        j->reset_due = j->retry.seen_idle = false;
     }
     known_limits_on_crash(&m->limits, m->now_ms);
     model_batches_on_crash(m);

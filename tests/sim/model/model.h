@@ -90,10 +90,10 @@ struct known_job {
     } hold;
     /* model_retries.c */
     struct known_retry {
-        bool failed;              /* its last change was a failure that is to be retried */
+        bool failed;              /* its last run has failed, and is to be retried */
         bool has_checkpoint;      /* the store has certainly accepted one */
         bool may_have_checkpoint; /* a run has reported one */
-        bool seen_idle;           /* the broker has been idle since its last change */
+        bool seen_idle;           /* the broker was idle, and it waited, since its last change */
         bool had_steps;           /* at its last change; a signal may add one later */
         bool may_be_overtaken;    /* a newer job with its unique key has been due */
         bool overtaken;           /* such a job has started */

@@ -203,7 +203,7 @@ void model_flow_on_update(struct model *m, struct known_job *j, const struct op 
 {
     const struct job_head *h = op->update.stored.id ? &op->update.stored : &op->update.head;
     const struct attempt *a = op->update.attempt;
-    if (!a || !slice_is(a->code, "total_timeout")) /* a total_timeout parks even a blocked job */
+    if (h->state != JOB_PARKED) /* by its total_timeout, or for its schedule's next run */
         check_blocked_job_unchanged(j, h);
     if (a && a->outcome == ATTEMPT_SNOOZED && j->hold.run == a->run)
         apply_snooze_hold_to_scope(m, j);

@@ -12,7 +12,7 @@ static bool may_only_await_retry(const struct known_job *j)
 
 static bool surely_only_awaits_retry(const struct known_job *j)
 {
-    return may_only_await_retry(j) && !j->retry.may_have_checkpoint;
+    return may_only_await_retry(j) && !j->retry.may_have_checkpoint && j->granted_run < j->run;
 }
 
 /* ---- runs of schedules ---- */
@@ -47,7 +47,7 @@ static void check_run_may_be_parked(struct model *m, const struct known_job *j)
 {
     struct known_schedule *s = model_find_schedule(m, j->counts_for);
     if (!j->schedule || j->manual || !j->retry.failed || j->retry.has_checkpoint ||
-        j->retry.had_steps)
+        j->retry.had_steps || j->granted_run == j->run)
         model_fail("job %s loses its retries, and does not only wait for one", j->args);
     if (s && !s->waiting_rows)
         s->owes_run = true;
@@ -101,7 +101,7 @@ void model_retries_on_update(struct model *m, struct known_job *j, const struct 
     struct known_retry *r = &j->retry;
     if (h->state == JOB_PARKED && j->state != JOB_PARKED && !op->update.attempt)
         check_run_may_be_parked(m, j);
-    if (r->must_be_superseded && (h->state == JOB_READY || h->flags & JOB_BLOCKED))
+    if (r->must_be_superseded && j->state == JOB_SCHEDULED && job_is_due(h))
         model_fail("job %s is retried, and a newer one with its unique key was due", j->args);
     if (j->unique != NO_NAME && j->state == JOB_PARKED && h->state != JOB_PARKED)
         m->key_revived[j->queue][j->kind][j->unique] = true;
@@ -109,7 +109,10 @@ void model_retries_on_update(struct model *m, struct known_job *j, const struct 
         r->has_checkpoint = false;
     if (h->state == JOB_PARKED)
         r->may_be_overtaken = r->overtaken = r->may_be_superseded = r->must_be_superseded = false;
-    r->failed = op->update.cause == CAUSE_FAILED && h->state == JOB_SCHEDULED;
+    if (op->update.attempt || h->run != j->run) {
+        r->failed = op->update.cause == CAUSE_FAILED && h->state == JOB_SCHEDULED;
+        r->must_be_superseded = false;
+    }
     r->had_steps = j->step_count > 0;
     r->seen_idle = false;
 }
@@ -119,7 +122,7 @@ void model_retries_on_end(struct model *m, struct known_job *j, const struct end
     if (row->by_hand)
         j->cancelled_at = ++m->moment;
     if (slice_is(row->code, "superseded")) {
-        if (!j->retry.may_be_superseded)
+        if (!j->retry.may_be_superseded || row->ran)
             model_fail("job %s is superseded without a reason", j->args);
     } else if (j->schedule && row->state == JOB_CANCELLED && !row->by_hand && !row->attempt) {
         check_run_may_be_parked(m, j);
@@ -128,6 +131,7 @@ void model_retries_on_end(struct model *m, struct known_job *j, const struct end
 
 bool model_retries_must_give_way(const struct model *m, struct known_job *j)
 {
-    j->retry.seen_idle = true;
+    const struct job *job = job_find(m->core, j->id);
+    j->retry.seen_idle = !job || (!job->session && job->place != PLACE_DOUBT);
     return j->retry.must_be_superseded || holds_up_waiting_run(m, j);
 }
