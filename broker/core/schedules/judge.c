@@ -37,8 +37,9 @@ static struct fire_note *replace_runs(struct core *core, struct schedule *s,
         else
             runs_park(core, s, item->runs);
     }
+    *ret_refusal = VERDICT_LATER; /* the newest time is never skipped for an older one that waits */
     if (must_stop_first)
-        return skip_or_wait(core, s, item);
+        return s->waiting_ms ? NULL : skip_or_wait(core, s, item);
     struct fire_item replacing = *item;
     replacing.replaces = true;
     return submit_run(core, s, &replacing, ret_refusal);
@@ -60,6 +61,8 @@ static struct fire_note *judge_overlap(struct core *core, struct schedule *s,
         return submit_run(core, s, item, ret_refusal);
     /* The earlier run may have been submitted before any worker was there. */
     warn_if_served_elsewhere(core, lane_find(core, s->def.queue, s->def.kind));
+    if (item->overlap == OVERLAP_CANCEL_OLD && s->waiting_ms && runs_are_all_stopping(core, s))
+        return NULL; /* as in replace_runs(), but without a read */
     if (item->overlap == OVERLAP_CANCEL_OLD || (item->chained && runs_may_await_retries(s)))
         return replace_runs(core, s, item, ret_refusal);
     return skip_or_wait(core, s, item);

@@ -257,6 +257,16 @@ bool runs_are_at_workers(const struct core *core, const struct schedule *s)
     return false;
 }
 
+bool runs_are_all_stopping(const struct core *core, const struct schedule *s)
+{
+    for (uint32_t i = 0; i < s->run_count; i++) {
+        const struct job *job = job_find(core, s->runs[i]);
+        if (!job || job->place != PLACE_STOPPING)
+            return false;
+    }
+    return s->run_count > 0;
+}
+
 bool runs_may_await_retries(const struct schedule *s)
 {
     return s->run_count > 0 && s->has_delayed_run && !s->def.ignore_started;

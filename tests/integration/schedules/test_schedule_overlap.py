@@ -47,13 +47,14 @@ class Overlap(Case):
         self.muster("cancel", first["skip"], first["queue_one"])
         self.wait_state(first["cancel_old"], "cancelled")
         self.cluster.restart_broker()
-        before = {policy: len(self.runs(policy, "skipped")) for policy in policies}
-        for policy in policies:
-            wait_for(lambda: len(self.runs(policy, "skipped")) > before[policy], "a skipped run")
+        before = {policy: len(self.runs(policy, "skipped")) for policy in ("skip", "queue_one")}
+        for policy, count in before.items():
+            wait_for(lambda: len(self.runs(policy, "skipped")) > count, "a skipped run")
         self.cluster.open_gate()
         for policy in policies:
             self.wait_handled("begin", policy, count=2)
         self.assertEqual([line for line in self.cluster.handled() if line[0] == "overlap"], [])
+        self.assertEqual(self.runs("cancel_old", "skipped"), [])
 
     def test_a_hold_stops_only_the_group_of_the_run(self):
         hold = '[ "$MUSTER_GROUP" != acme ] || { echo "hold 1h" >&3; exit 75; }'
