@@ -4,7 +4,6 @@ import { apiPath, get } from "./api.js";
 import { countQueued, drainForecast, growthPerSecond, isGrowing } from "./forecast.js";
 import { LOOKED, getCachedErrors } from "./groups.js";
 import { waitingKindsOf } from "./kinds.js";
-import { REASONS, hasRecentMiss, readLatestGap } from "./missed.js";
 import { viewUrl } from "./router.js";
 import { describeMissingShards } from "./shards.js";
 import { hasUnscopedToken, kinds, store, useCachedRead, useStore } from "./store.js";
@@ -39,7 +38,7 @@ const FEW = 3; // more similar items are merged
  * @property {string} to where it is shown
  * @property {string} [see] the button that leads there
  * @property {import("./groups.js").Group} [group] to be retried
- * @property {import("./missed.js").Gap} [gap] runs to be backfilled
+ * @property {object} [action] the properties of an ActionButton
  * @property {string} [resume] a queue that is paused
  * @property {string[]} [queues] whose wait this explains
  */
@@ -470,23 +469,17 @@ function scheduleProblemItems(schedules) {
   ];
 }
 
-/** @param {Schedule} schedule @param {import("./missed.js").Gap} [gap] @returns {NamedItem} */
-const missedItem = ({ name, missed }, gap) => ({
-  ...aboutSchedule(name),
-  state: "missed",
-  title: `${name} missed ${gap && gap.number > 1 ? pluralize(gap.number, "run") : "a run"}`,
-  since: Date.parse(gap?.periods[0].from ?? missed?.nominal_time ?? ""),
-  text: REASONS[missed?.reason ?? ""] ?? "",
-  gap,
-});
+/** Whether a run was missed against the `catch_up` policy in the last day. @param {Schedule} $ */
+export const hasRecentMiss = ({ error, owed_since: owed, missed }) =>
+  !error && !owed && Date.parse(missed?.judged_at ?? "") > brokerNow() - DAY;
 
-/** Histories are read only if so few schedules have missed runs that each gets its own item.
- * @param {Schedule[]} schedules @returns {Promise<Item[]>} */
+/** @param {Schedule[]} schedules @returns {Promise<Item[]>} */
 async function findMissedRuns(schedules) {
-  const found = schedules.filter(hasRecentMiss);
-  const gaps = found.length <= FEW ? await Promise.all(found.map(readLatestGap)) : [];
-  const items = found.map((one, at) => missedItem(one, gaps[at]));
-  return mergeIfMany(items, "schedules missed runs");
+  const items = schedules.filter(hasRecentMiss).map(async (one, _, all) => ({
+    ...aboutSchedule(one.name),
+    ...(await (await import("./missed.js")).describeMiss(one, all.length <= FEW)),
+  }));
+  return mergeIfMany(await Promise.all(items), "schedules missed runs");
 }
 
 // ---- failed jobs ----

@@ -1,7 +1,8 @@
 // Reads the history of schedules, and works out what their calendar shows. schedules.js draws it.
 
 import { get } from "./api.js";
-import { hasRecentMiss, readRuns } from "./missed.js";
+import { hasRecentMiss } from "./attention.js";
+import { readRuns } from "./missed.js";
 import { getNewestJobs } from "./search.js";
 import { DAY, WEEKDAYS, brokerNow, formatCount, formatDate } from "./text.js";
 import { dateInZone, displayedTimeZone, ownZone } from "./zones.js";

@@ -4,7 +4,6 @@ import { apiPath, post } from "./api.js";
 import { useAttention } from "./attention.js";
 import { countQueued, drainForecast } from "./forecast.js";
 import { LOOKED } from "./groups.js";
-import { submitBackfillRuns } from "./missed.js";
 import { ErrorGroupPanel, retryLabel } from "./retry.js";
 import {
   ActionButton,
@@ -36,7 +35,7 @@ const LABEL_ROOM = 35; // the width that a label needs, in percent of the time a
 
 /** @param {{item: Item, open: boolean, setOpen: (open: boolean) => void}} $ */
 function ProblemActions({ item, open, setOpen }) {
-  const { gap, group, resume } = item;
+  const { action, group, resume } = item;
   const canRetryOne = group && !group.failing && !open;
   const hasPanel = group && (group.count > 1 || group.failing);
   /** @param {Group} failed */
@@ -48,12 +47,6 @@ function ProblemActions({ item, open, setOpen }) {
     <button aria-expanded=${open} onClick=${() => setOpen(!open)}>
       ${open ? "Close" : retryLabel(failed)}
     </button>`;
-  /** @param {import("./missed.js").Gap} missed */
-  const backfillButton = ({ schedule, run, number, periods }) => html`
-    <${ActionButton} key=${run.nominal_time}
-      done=${(/** @type {number} */ fired) => (fired ? "Started" : "Nothing to run")}
-      label=${number > 1 ? `Backfill ${pluralize(number, "run")}` : "Run now"}
-      run=${() => submitBackfillRuns(schedule.name, periods)} />`;
   /** @param {string} queue */
   const resumeButton = (queue) => html`
     <${ActionButton} label="Resume ${queue}" done="Resumed"
@@ -62,7 +55,7 @@ function ProblemActions({ item, open, setOpen }) {
     <td class="acts">
       ${canRetryOne && retryButton(group)}${" "}
       ${hasPanel && hasRole("operate") && panelButton(group)}
-      ${gap && backfillButton(gap)}
+      ${action && html`<${ActionButton} ...${action} />`}
       ${resume && resumeButton(resume)}
       ${item.see && html`<a class="button" href=${item.to}>${item.see}</a>`}
     </td>`;

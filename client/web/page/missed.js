@@ -1,7 +1,7 @@
 // Finds the runs that a schedule's history shows as missed or skipped, and backfills them.
 
 import { apiPath, get, post } from "./api.js";
-import { DAY, brokerNow, formatCount } from "./text.js";
+import { formatCount, pluralize } from "./text.js";
 
 const LEDGER_ROWS = 1000; // the most that one request returns
 
@@ -59,14 +59,9 @@ export function findGaps({ schedule, runs }) {
   return [...found.values()];
 }
 
-/** Whether it turned out in the last day that a run was missed against the `catch_up` policy.
- * @param {Schedule} schedule */
-export const hasRecentMiss = ({ error, owed_since: owed, missed }) =>
-  !error && !owed && Date.parse(missed?.judged_at ?? "") > brokerNow() - DAY;
-
 /** Reads the gap that ends with the schedule's `missed` run, unless it was just backfilled or the
  * schedule deleted. @param {Schedule} schedule @returns {Promise<Gap | undefined>} */
-export async function readLatestGap(schedule) {
+async function readLatestGap(schedule) {
   const before = new Date(Date.parse(schedule.missed?.nominal_time ?? "") + 1).toISOString();
   const runs = await readRuns(schedule.name, { before });
   return findGaps({ schedule, runs }).find((gap) => gap.run.reason === schedule.missed?.reason);
@@ -98,4 +93,26 @@ export async function submitBackfillRuns(name, periods, includeForgotten) {
     }
   }
   return fired;
+}
+
+/** @param {Gap} gap */
+const backfillAction = ({ schedule, run, number, periods }) => ({
+  key: run.nominal_time,
+  label: number > 1 ? `Backfill ${pluralize(number, "run")}` : "Run now",
+  done: (/** @type {number} */ fired) => (fired ? "Started" : "Nothing to run"),
+  run: () => submitBackfillRuns(schedule.name, periods),
+});
+
+/** Describes a schedule's missed runs for Home. Without `inDetail`, its history is not read.
+ * @param {Schedule} schedule @param {boolean} inDetail */
+export async function describeMiss(schedule, inDetail) {
+  const { name, missed } = schedule;
+  const gap = inDetail ? await readLatestGap(schedule) : undefined;
+  return {
+    state: "missed",
+    title: `${name} missed ${gap && gap.number > 1 ? pluralize(gap.number, "run") : "a run"}`,
+    since: Date.parse(gap?.periods[0].from ?? missed?.nominal_time ?? ""),
+    text: REASONS[missed?.reason ?? ""] ?? "",
+    action: gap && backfillAction(gap),
+  };
 }
