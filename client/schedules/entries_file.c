@@ -182,27 +182,17 @@ static void take_field(struct reader *r, struct entry *e, const struct yaml_pair
     }
 }
 
-/* Returns NULL unless `map` is a map with this key. */
-static const struct yaml_node *value_of(const struct reader *r, const struct yaml_node *map,
-                                        struct slice key)
-{
-    struct yaml_pair pair = {0};
-    while (map && map->kind == YAML_MAP && yaml_next_pair(r->tree, map, &pair))
-        if (slice_eq(yaml_text(r->tree, pair.key), key))
-            return pair.value;
-    return NULL;
-}
-
 /* Adds the file's defaults of one kind or queue to the fields that the entry lacks. Their errors
  * are left to the reader of that section. */
 static void add_defaults(const struct reader *r, struct entry *e, const char *scopes,
                          struct slice name)
 {
     const struct yaml_node *section = section_find(r->tree, SECTION_DEFAULTS);
-    const struct yaml_node *map = value_of(r, value_of(r, section, slice_str(scopes)), name);
+    const struct yaml_node *all = yaml_find(r->tree, section, slice_str(scopes));
+    const struct yaml_node *map = yaml_find(r->tree, all, name);
     struct yaml_pair pair = {0};
     struct entry_fault ignored;
-    while (map && map->kind == YAML_MAP && yaml_next_pair(r->tree, map, &pair)) {
+    while (map && yaml_next_pair(r->tree, map, &pair)) {
         enum entry_field field = entry_field_of(yaml_text(r->tree, pair.key));
         if (field != ENTRY_FIELDS && !(e->given >> field & 1) && pair.value->kind == YAML_TEXT)
             (void)!entry_set(e, field, yaml_text(r->tree, pair.value), &ignored);

@@ -13,12 +13,8 @@ const char *const section_names[SECTION_COUNT] = {
 
 const struct yaml_node *section_find(const struct yaml_tree *t, enum section section)
 {
-    const struct yaml_node *root = yaml_root(t);
-    struct yaml_pair pair = {0};
-    while (root && root->kind == YAML_MAP && yaml_next_pair(t, root, &pair))
-        if (slice_is(yaml_text(t, pair.key), section_names[section]))
-            return pair.value->kind == YAML_MAP ? pair.value : NULL;
-    return NULL;
+    const struct yaml_node *value = yaml_find(t, yaml_root(t), slice_str(section_names[section]));
+    return value && value->kind == YAML_MAP ? value : NULL;
 }
 
 /* Returns SECTION_COUNT for other keys. */

@@ -585,3 +585,13 @@ bool yaml_next_pair(const struct yaml_tree *t, const struct yaml_node *map, stru
     pair->value = pair->key ? yaml_next(t, map, pair->key) : NULL;
     return pair->key != NULL;
 }
+
+const struct yaml_node *yaml_find(const struct yaml_tree *t, const struct yaml_node *map,
+                                  struct slice key)
+{
+    struct yaml_pair pair = {0};
+    while (map && yaml_next_pair(t, map, &pair))
+        if (slice_eq(yaml_text(t, pair.key), key))
+            return pair.value;
+    return NULL;
+}

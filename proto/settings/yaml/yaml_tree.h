@@ -68,5 +68,8 @@ struct yaml_pair {
 };
 /* Iterates over a map: start with a zeroed pair; returns false at the end. */
 bool yaml_next_pair(const struct yaml_tree *t, const struct yaml_node *map, struct yaml_pair *pair);
+/* Returns the value of a key, or NULL if `map` is NULL, is not a map or lacks that key. */
+const struct yaml_node *yaml_find(const struct yaml_tree *t, const struct yaml_node *map,
+                                  struct slice key);
 
 #endif
