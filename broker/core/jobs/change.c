@@ -13,10 +13,13 @@ static struct slice worker_of(struct core *core, const struct job *job, const st
     return core_keep(core, job->session ? job->session->name : end ? end->worker : SLICE_EMPTY);
 }
 
-/* Describes the attempt that has just ended, to be recorded with the change. */
+/* Describes the attempt that has just ended, to be recorded with the change. Returns NULL for
+ * NO_ATTEMPT. */
 static struct attempt *attempt_of(struct core *core, struct job *job, enum attempt_outcome outcome,
                                   const struct run_end *end)
 {
+    if (outcome == NO_ATTEMPT)
+        return NULL;
     struct attempt *a = batch_alloc(core_batch(core), sizeof *a);
     if (!a) {
         core_fail(core, "out of memory for an attempt");
@@ -162,7 +165,7 @@ static void discard(struct core *core, struct job *job, enum attempt_outcome out
         return;
     struct end_row *row = end_op(core);
     row->worker = worker_of(core, job, end);
-    row->attempt = outcome == NO_ATTEMPT ? NULL : attempt_of(core, job, outcome, end);
+    row->attempt = attempt_of(core, job, outcome, end);
     row->code = core_keep(core, end->code);
     row->message = core_keep(core, end->message);
     row->cause = (uint8_t)cause;
@@ -386,7 +389,7 @@ static void park_waiting_job(struct core *core, struct job *job, enum attempt_ou
     job->started_wall_ms = 0; /* no run has ended */
     if (give_up(core, job, outcome, end, CAUSE_NONE) || !job_move(core, job, JOB_EV_PARK))
         return;
-    struct attempt *a = outcome == NO_ATTEMPT ? NULL : attempt_of(core, job, outcome, end);
+    struct attempt *a = attempt_of(core, job, outcome, end);
     new_run(job);
     if (outcome == NO_ATTEMPT)
         job->head.flags |= JOB_GAVE_WAY;

@@ -24,8 +24,10 @@ static int is_newer_job_due(struct store *s, const struct record *job, bool *ret
     struct unique_jobs jobs;
     struct record newer;
     *ret = job->head.flags & JOB_OVERTAKEN;
+    if (*ret)
+        return 0;
     int error = unique_find_jobs(s, job->head.lane, job->spec.unique_key, &jobs);
-    if (error || *ret || jobs.newest <= job->head.id)
+    if (error || jobs.newest <= job->head.id)
         return error;
     error = job_get(s, jobs.newest, &newer);
     *ret = !error && job_is_due(&newer.head) && !expiry_has_passed(s, newer.spec.expires_ms);
