@@ -119,7 +119,7 @@ static void check_shell(const char *name, const char *command)
         return;
     (void)snprintf(why, sizeof why,
                    "the command for %s uses &> or starts with #!/bin/bash, so it needs Bash. "
-                   "There is no bash in PATH. Install Bash, or rewrite the command for sh "
+                   "Bash was not found in PATH. Install it, or rewrite the command for sh "
                    "(replace `&> FILE` with `> FILE 2>&1`)",
                    name);
     program_exit_usage_error(&program, why);

@@ -53,7 +53,7 @@ static struct fire_note *judge_overlap(struct core *core, struct schedule *s,
         return submit_run(core, s, item, ret_refusal);
     *ret_refusal = VERDICT_LATER;
     if (s->unstored > 0)
-        return NULL; /* the store may say that there is no such run */
+        return NULL; /* an earlier run is still being stored, and the store may refuse it */
     if (runs_check_unreported(core, s) || runs_drop_started(core, s, item) ||
         runs_expire(core, s, item))
         return NULL;
