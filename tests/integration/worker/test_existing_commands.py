@@ -131,7 +131,8 @@ class Shell(CommandCase):
                 ended = self.cluster.run_command([bin_folder() / "muster-worker", *flags, *check],
                                                  environment={"PATH": "/nonexistent"})
                 self.assertEqual(ended.status, 2)
-                self.assertRegex(ended.err, "for (backup|the application) uses &>.* no bash")
+                self.assertRegex(ended.err,
+                                 "for (backup|the application) uses &>.* Bash was not found")
                 self.assertNotIn("secret", ended.err)
 
     def test_several_lines_stop_at_the_first_that_fails(self):
