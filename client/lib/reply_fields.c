@@ -201,3 +201,13 @@ bool field_attempt_failed(struct slice attempt)
     struct slice outcome = field_text(attempt, "outcome");
     return slice_is(outcome, "failed") || slice_is(outcome, "timeout");
 }
+
+struct slice field_job_last_failure(struct slice job)
+{
+    struct field_list attempts = field_entries_of(field_value(job, "attempts"));
+    struct slice found = SLICE_EMPTY;
+    for (struct slice one; field_list_next(&attempts, &one);)
+        if (field_attempt_failed(one))
+            found = one;
+    return found;
+}

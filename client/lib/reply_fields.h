@@ -55,6 +55,9 @@ bool field_job_ended_without_args(struct slice job);
 struct slice field_job_last_worker(struct slice job);
 /* Whether an attempt failed or timed out. */
 bool field_attempt_failed(struct slice attempt);
+/* Returns the job's last failed attempt, or an empty slice if none is kept. That need not be its
+ * last attempt, since it may have been snoozed or lost afterwards. */
+struct slice field_job_last_failure(struct slice job);
 
 /* A key, and where to store its value. An array or a map is stored whole, as `bytes`. */
 struct field {

@@ -15,16 +15,6 @@ uint64_t failing_least_failures(const struct rule *rule)
     return rule->has_threshold ? rule->failures : REPEATED;
 }
 
-struct slice failing_last_attempt(struct slice job)
-{
-    struct field_list attempts = field_entries_of(field_value(job, "attempts"));
-    struct slice last = SLICE_EMPTY;
-    for (struct slice attempt; field_list_next(&attempts, &attempt);)
-        if (field_attempt_failed(attempt))
-            last = attempt;
-    return last;
-}
-
 /* Returns when the job failed for the nth time, or 0 if it has failed less often. The count goes
  * back from the last attempt, since the first ones may be forgiven or no longer kept. If the nth
  * failure is not kept, the oldest kept one is used. */
@@ -82,10 +72,11 @@ static bool is_replaced_again(struct slice job, struct replaced_jobs *seen)
     return gap_ms < PATIENCE_MS;
 }
 
-uint64_t failing_event_ms(const struct rule *rule, struct slice job, struct replaced_jobs *seen)
+uint64_t failing_event_ms(const struct rule *rule, struct slice job, struct slice failure,
+                          struct replaced_jobs *seen)
 {
     uint64_t counted_ms = nth_failure_ms(job, rule->failures);
-    struct slice state = field_text(job, "state"), failure = failing_last_attempt(job);
+    struct slice state = field_text(job, "state");
     if (counted_ms || rule->has_threshold || !failure.len)
         return counted_ms;
     if (slice_is(state, "scheduled") && has_long_backoff(job))

@@ -15,9 +15,9 @@ struct replaced_jobs {
 
 /* The fewest failures with which a job that will be retried can be an event of this rule. */
 uint64_t failing_least_failures(const struct rule *rule);
-/* Returns the job's latest failed attempt, or an empty slice. */
-struct slice failing_last_attempt(struct slice job);
-/* Returns when the job became an event of this rule, or 0 if it is none. */
-uint64_t failing_event_ms(const struct rule *rule, struct slice job, struct replaced_jobs *seen);
+/* Returns when the job became an event of this rule, or 0 if it is none. `failure` is the job's
+ * field_job_last_failure(). */
+uint64_t failing_event_ms(const struct rule *rule, struct slice job, struct slice failure,
+                          struct replaced_jobs *seen);
 
 #endif

@@ -96,22 +96,10 @@ struct failure_info {
     uint64_t id, at_ms;
 };
 
-/* Returns the job's last failed attempt, or an empty slice if none is kept. That need not be its
- * last attempt, since it may have been snoozed or lost afterwards. */
-static struct slice last_failed_attempt(struct slice job)
-{
-    struct field_list attempts = field_entries_of(field_value(job, "attempts"));
-    struct slice found = SLICE_EMPTY;
-    for (struct slice one; field_list_next(&attempts, &one);)
-        if (field_attempt_failed(one))
-            found = one;
-    return found;
-}
-
 static struct failure_info failure_info_of(struct slice job)
 {
     struct slice failure =
-        field_job_state(job) == JOB_PARKED ? SLICE_EMPTY : last_failed_attempt(job);
+        field_job_state(job) == JOB_PARKED ? SLICE_EMPTY : field_job_last_failure(job);
     struct slice error = failure.len ? failure : field_value(job, "error");
     uint64_t finished_ms =
         failure.len ? field_time_ms(failure, "ended_at") : field_time_ms(job, "finished_at");
