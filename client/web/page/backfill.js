@@ -17,7 +17,7 @@ import {
 const SHOWN = 6;
 
 /** @typedef {import("./missed.js").Period} Period */
-/** @typedef {Omit<BackfillPreview, "would_fire"> & {periods: Period[]}} Preview */
+/** @typedef {BackfillPreview & {periods: Period[]}} Preview */
 
 const CLOCKS = {
   gap: "this time does not exist there, so it runs right after the clocks go forward",

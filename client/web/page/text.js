@@ -94,6 +94,7 @@ export function setUtc(utc) {
   }
 }
 
+export const NEAR_MS = 6 * DAY; // within this distance, the day of the week says enough
 export const WEEKDAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 export const MONTHS = [
   "Jan",
@@ -145,7 +146,7 @@ export function formatTime(time, short = false) {
   const at = typeof time === "number" ? time : Date.parse(time);
   if (isToday(at)) return short ? formatHhMm(at) : formatHhMmSs(at);
   const distance = Math.abs(at - brokerNow());
-  if (distance < 6 * DAY) return `${formatWeekday(at)} ${formatHhMm(at)}`;
+  if (distance < NEAR_MS) return `${formatWeekday(at)} ${formatHhMm(at)}`;
   if (distance <= 183 * DAY) return `${formatDayMonth(at)} ${formatHhMm(at)}`;
   return `${formatDayMonth(at)} ${toDisplayZone(at).getUTCFullYear()} ${formatHhMm(at)}`;
 }

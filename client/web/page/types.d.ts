@@ -297,7 +297,6 @@ interface ScheduleTime {
 
 interface BackfillPreview {
   times: (ScheduleTime & { was: string | null })[];
-  would_fire: number;
   judged: number;
   forgotten: number;
   next: string | null;

@@ -1,8 +1,6 @@
 // Dates and times in a schedule's own time zone. Where `zone` is null, the page's zone is used.
 
-import { DAY, MINUTE, MONTHS, WEEKDAYS, brokerNow, formatTime, usesUtc } from "./text.js";
-
-const NEAR_MS = 6 * DAY; // within this distance, the day of the week says enough
+import { MINUTE, MONTHS, NEAR_MS, WEEKDAYS, brokerNow, formatTime, usesUtc } from "./text.js";
 
 const BROWSER_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
