@@ -33,7 +33,8 @@ void run_drop(struct core *core, struct schedule *s, uint64_t id)
         idmap_remove(&core->schedules.runs, id);
         break;
     }
-    s->has_delayed_run = s->has_delayed_run && s->run_count > 0;
+    if (s->run_count == 0) /* both say something about one of the runs */
+        s->has_delayed_run = s->has_unreported = false;
 }
 
 void run_remove(struct core *core, struct schedule *s, uint64_t id)
